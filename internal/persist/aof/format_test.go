@@ -143,3 +143,20 @@ func TestRequestSplitter(t *testing.T) {
 		}
 	}
 }
+
+func TestSplitterAllocatesNothing(t *testing.T) {
+	request := resp.AppendCommand(nil, []byte("SET"), []byte("key"), []byte("value"))
+	var s requestSplitter
+	allocs := testing.AllocsPerRun(100, func() {
+		for b := request; len(b) > 0; {
+			n, _, err := s.next(b)
+			if err != nil {
+				t.Fatal(err)
+			}
+			b = b[n:]
+		}
+	})
+	if allocs != 0 {
+		t.Errorf("%v allocations per request", allocs)
+	}
+}

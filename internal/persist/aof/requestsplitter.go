@@ -1,7 +1,6 @@
 package aof
 
 import (
-	"bytes"
 	"errors"
 )
 
@@ -130,7 +129,13 @@ func (s *requestSplitter) next(b []byte) (n int, whole bool, err error) {
 
 func kindOf(name []byte) requestKind {
 	var lower [maxKindName]byte
-	if v, ok := requestKinds[string(append(lower[:0], bytes.ToLower(name)...))]; ok {
+	if len(name) > len(lower) {
+		return kindEffect
+	}
+	for i, c := range name {
+		lower[i] = c | 0x20 // the names of requestKinds have only letters
+	}
+	if v, ok := requestKinds[string(lower[:len(name)])]; ok {
 		return v
 	}
 	return kindEffect
