@@ -1,21 +1,41 @@
 package zset
 
-import "github.com/redwingdb/redwing/internal/engine/arena"
+import (
+	"math"
+
+	"github.com/redwingdb/redwing/internal/engine/arena"
+)
 
 // byScore returns the index of the first entry of x whose score is at least score, or with
 // after greater than score.
+//
+// It counts the smaller scores: first one of each cache line, then those of one line. Unlike in a
+// binary search no read waits for another, and no branch depends on a score.
 func (x *node) byScore(score float64, after bool) int {
 	s := x.scores()
-	lo, hi := 0, len(s)
-	for lo < hi {
-		mid := int(uint(lo+hi) >> 1)
-		if v := s[mid]; v < score || after && v == score {
-			lo = mid + 1
-		} else {
-			hi = mid
+	if after {
+		if math.IsInf(score, 1) {
+			return len(s)
 		}
+		score = math.Nextafter(score, math.Inf(1))
 	}
-	return lo
+	const line = 8
+	n := 0
+	for i := line - 1; i < len(s); i += line {
+		n += line * count(s[i] < score)
+	}
+	for _, v := range s[n:min(n+line-1, len(s))] {
+		n += count(v < score)
+	}
+	return n
+}
+
+// count returns 1 for true. It compiles to no branch.
+func count(b bool) int {
+	if b {
+		return 1
+	}
+	return 0
 }
 
 // byKey returns the index of the first entry of x that is not before (score, member), or
@@ -25,7 +45,10 @@ func (t *Tree) byKey(x *node, score float64, member []byte, after bool) int {
 	if lo == int(x.n) || x.scores()[lo] != score {
 		return lo
 	}
-	hi := x.byScore(score, true)
+	hi := lo + 1
+	if hi < int(x.n) && x.scores()[hi] == score {
+		hi = x.byScore(score, true)
+	}
 	for lo < hi {
 		mid := int(uint(lo+hi) >> 1)
 		if c := t.compare(x, mid, member); c < 0 || after && c == 0 {
