@@ -1,10 +1,7 @@
 package resp
 
-// Bounds of requests that AppendNext parses in one pass.
-const (
-	shortArgs = 9
-	shortBulk = 9999
-)
+// shortBulk bounds the arguments of requests that AppendNext parses in one pass, in bytes.
+const shortBulk = 9999
 
 // AppendNext is Next, but appends the arguments to dst, which may hold those of earlier
 // requests. It returns dst as it was for n == 0 and for an empty request.
@@ -23,20 +20,22 @@ func (p *Parser) AppendNext(dst [][]byte, buf []byte) (args [][]byte, n int, err
 	return args, n, err
 }
 
-// appendShort parses a complete request of at most shortArgs arguments of at most shortBulk
+// appendShort parses a complete request of at most 99 arguments of at most shortBulk
 // bytes. n is 0 for any other: Next knows what it is.
 //
 //	*2\r\n $3\r\nGET\r\n $5\r\nkey:1\r\n
 func appendShort(dst [][]byte, buf []byte) (args [][]byte, n int) {
-	if len(buf) < 4 || buf[0] != '*' || buf[2] != '\r' {
+	if len(buf) < 5 || buf[0] != '*' || buf[1] < '1' || buf[1] > '9' {
 		return dst, 0
 	}
-	count := int(buf[1]) - '0'
-	if count < 1 || count > shortArgs {
+	count, at := int(buf[1]-'0'), 4
+	if digit := buf[2] - '0'; digit <= 9 {
+		count, at = 10*count+int(digit), 5
+	}
+	if buf[at-2] != '\r' {
 		return dst, 0
 	}
 	args = dst
-	at := 4
 	for ; count > 0; count-- {
 		// The shortest argument is $0\r\n\r\n.
 		if len(buf)-at < 6 || buf[at] != '$' {
