@@ -15,16 +15,20 @@ func (c *Ctx) EachKey(first, step int) iter.Seq2[int, slots.Slot] {
 		var in [engine.PrefetchMax]slots.Slot
 		var keys [engine.PrefetchMax][]byte
 		var sums [engine.PrefetchMax]uint64
+		defer c.DB.Known(nil, 0) // the access may outlive the arguments
 		for i := first; i < len(c.Args); {
 			n := 0
 			for at := i; at < len(c.Args) && n < len(in); at += step {
 				in[n], keys[n] = c.Slot(at), c.Args[at]
 				n++
 			}
-			if n > 1 {
+			if sums[0] = 0; n > 1 {
 				c.Keyspace.Prefetch(c.DB.DB(), in[:n], keys[:n], &sums)
 			}
 			for j := range n {
+				if sums[j] != 0 {
+					c.DB.Known(keys[j], sums[j])
+				}
 				if !yield(i, in[j]) {
 					return
 				}

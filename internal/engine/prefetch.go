@@ -50,3 +50,27 @@ func (k *Keyspace) guessTable(t *table.Table, db int, s slots.Slot) bool {
 	t.A, t.H = sh.arena, &sp.headers[k.local(s)]
 	return true
 }
+
+// PrefetchElements is Prefetch for elements of one key, if that is a big hash, set or sorted set. It does
+// nothing if the key's shard has an owner. REQUIRES: no shard locked by the caller.
+func (k *Keyspace) PrefetchElements(db int, s slots.Slot, key []byte, elems [][]byte) {
+	if !k.TryLock(k.Mask(s), nil) {
+		return
+	}
+	defer k.Unlock(k.Mask(s))
+	a := k.Access(db, 0, ModeApply)
+	r, ok := a.Peek(s, key)
+	if !ok || r.Encoding() != EncHashtable && r.Encoding() != EncSkiplist {
+		return
+	}
+	t := table.Table{A: r.a, H: (*table.Header)(r.a.At(r.rec.Root()))} // these roots begin with their table
+	var room [PrefetchMax]uint64
+	sums := room[:min(len(elems), PrefetchMax)]
+	for i := range sums {
+		sums[i] = k.hash.Sum(elems[i])
+		t.PrefetchBucket(sums[i])
+	}
+	for _, sum := range sums {
+		t.PrefetchRecords(sum)
+	}
+}

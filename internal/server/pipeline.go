@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bytes"
 	"encoding/binary"
 
 	"github.com/redwingdb/redwing/internal/engine"
@@ -99,10 +100,45 @@ func (s *Session) parse() (more bool) {
 			s.in.r = at
 		}
 	}
-	if a.n >= prefetchMin {
+	switch {
+	case a.n < prefetchMin:
+	case a.oneCollection():
+		s.prefetchElements()
+	default:
 		s.prefetchKeys()
 	}
 	return a.n > 0
+}
+
+// oneCollection reports whether all parsed requests have the same key, and arguments after it.
+func (a *pipeline) oneCollection() bool {
+	for i := range a.reqs[:a.n] {
+		if args := a.reqs[i].args; len(args) < 3 || firstKey(args) != 1 || !bytes.Equal(args[1], a.reqs[0].args[1]) {
+			return false
+		}
+	}
+	return true
+}
+
+// prefetchElements fetches the memory behind an element of each parsed request. REQUIRES: oneCollection.
+func (s *Session) prefetchElements() {
+	a := &s.in.pipeline
+	key := a.reqs[0].args[1]
+	slot := slots.Of(key)
+	for i := range a.reqs[:a.n] {
+		r := &a.reqs[i]
+		r.slot, r.keyArg, a.keys[i] = slot, 1, element(r.args)
+	}
+	s.srv.o.Keyspace.PrefetchElements(s.client.db, slot, key, a.keys[:a.n])
+}
+
+// element guesses which argument is a field or member. It follows the key, but in commands of sorted
+// sets it is the last one.
+func element(args [][]byte) []byte {
+	if name := args[0]; len(name) > 0 && name[0]|0x20 == 'z' {
+		return args[len(args)-1]
+	}
+	return args[2]
 }
 
 // prefetchKeys fetches the memory behind the first keys of the parsed requests.
