@@ -9,10 +9,14 @@ import "runtime"
 func eventLoops(wanted int64) int {
 	n := int(wanted)
 	if n == 1 { // the default of Redis; it does not ask for a single loop
-		n = max(1, runtime.NumCPU()/2)
+		n = max(1, processors/2)
 	}
 	if least := n + 2; runtime.GOMAXPROCS(0) < least {
 		runtime.GOMAXPROCS(least)
 	}
 	return n
 }
+
+// processors is how many the process may use. Unlike the number of cores it follows the CPU limit of a
+// container. It is read before eventLoops raises it.
+var processors = runtime.GOMAXPROCS(0)
