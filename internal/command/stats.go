@@ -20,6 +20,8 @@ type Totals struct {
 	// Loops is the number of event loops, at least 1. LoopTurns counts their passes, and LoopNanos the time of
 	// these without sleep; both are estimates. CommandNanos is the time of commands on them.
 	Loops, LoopTurns, LoopNanos, CommandNanos int64
+	// LoopPauses counts how often a loop has waited for more requests (io-batch-delay).
+	LoopPauses int64
 	// Watching and Subscribers are clients, with watched keys and with subscriptions.
 	Watching, WatchedKeys, Subscribers int64
 	TimedBlocked                       int64 // blocked clients whose command has a timeout

@@ -23,6 +23,7 @@ type Config struct {
 	TCPKeepaliveSeconds Int
 	MaxClients          Int
 	ClientMemory        Int // bytes, or minus a percentage of maxmemory; 0: no limit
+	BatchDelayMicros    Int
 	IOThreads           Int
 	OutputLimits        Limits
 	QueryBufferBytes    Int

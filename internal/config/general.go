@@ -50,6 +50,8 @@ func (c *Config) generalDirectives() []*directive {
 		{name: "activerehashing", value: inertBool(), def: "yes", effect: Inert},
 		{name: "io-threads", value: integer(&c.IOThreads, 1, 256), def: "1", effect: AtStart,
 			help: "number of threads that serve clients; 1: half the number of cores"},
+		{name: "io-batch-delay", value: integer(&c.BatchDelayMicros, 0, 1000), def: "50", effect: Applied,
+			help: "microseconds that a thread with many busy clients waits to serve their requests together, which saves CPU time; 0: never"},
 		{name: "io-threads-do-reads", value: inertBool(), def: "no", effect: Inert},
 		{name: "io-threads-always-active", value: inertBool(), def: "no", effect: Inert},
 		{name: "events-per-io-thread", value: inertInt(0, maxInt), def: "2", effect: Inert},

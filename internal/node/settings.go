@@ -24,6 +24,7 @@ func bindAll(cfg *config.Config, apply func(), directives ...string) {
 func bindSettings(cfg *config.Config, set *server.Settings) {
 	bind := func(directive string, apply func()) { bindAll(cfg, apply, directive) }
 	bind("proto-max-bulk-len", func() { set.MaxBulk.Store(cfg.MaxBulkBytes.Get()) })
+	bind("io-batch-delay", func() { set.BatchDelayMicros.Store(cfg.BatchDelayMicros.Get()) })
 	bind("client-query-buffer-limit", func() { set.QueryBuffer.Store(cfg.QueryBufferBytes.Get()) })
 	bind("client-output-buffer-limit", func() {
 		normal := cfg.OutputLimits.Get().Normal

@@ -35,6 +35,8 @@ type conn struct {
 		fd         int           // in a loop: the socket
 		events     uint32        // in a loop: the events it waits for
 		quiet      int           // turns since it left the loop or, in the loop, since one was late
+		readAt     int64         // in a loop: clock.Mono of the last input that its batching knows of
+		received   bool          // the loop has read input that has not run yet
 		writing    bool          // a goroutine is sending, or the loop waits for room to send
 		closed     bool          // the session has been closed
 		readPaused bool          // nothing is read until the session goes on
@@ -116,11 +118,13 @@ func (c *conn) serve() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for !c.mu.closed {
-		switch s := c.mu.s; s.Turn().Next {
-		case NextHandOver:
+		s := c.mu.s
+		switch next := s.Turn().Next; {
+		case next == NextHandOver:
 			c.handOverLocked()
 			return
-		case NextAdvance:
+		case next == NextAdvance, c.mu.received: // it may have left its loop before runTurn
+			c.mu.received = false
 			s.Advance(0)
 		default:
 			space := s.ReadSpace()
@@ -430,7 +434,7 @@ func (c *conn) LocalAddr() net.Addr { return c.local }
 func (c *conn) HungUp() bool { return hungUp(c.FD()) }
 
 // Unread implements Conn. REQUIRES: c.mu held.
-func (c *conn) Unread() bool { return unread(c.FD()) }
+func (c *conn) Unread() bool { return c.mu.received || unread(c.FD()) }
 
 // FD implements Conn. REQUIRES: c.mu held, as by every owner.
 func (c *conn) FD() int {

@@ -12,6 +12,7 @@ import (
 //
 //	buf := s.ReadSpace()   where the next bytes go; nil: read no more until MayRead
 //	s.Advance(n)           n bytes of it are filled: run what is complete
+//	s.Received(n)          the same in two steps, with a later Advance(0)
 //	s.EOF()                the peer will send no more
 //	s.Wake()               after Post or the alarm
 //	s.Sendable(), s.Sent   after each of these: send what may be sent

@@ -112,7 +112,7 @@ func (srv *Server) startLoopsLocked() {
 		}
 		srv.mu.loops = append(srv.mu.loops, l)
 		srv.spawn(func() {
-			l.run(&srv.stats.loops, func(inPlace bool) {
+			l.run(&srv.stats.loops, srv.o.Settings, func(inPlace bool) {
 				srv.deliver()
 				srv.commit(inPlace)
 			})

@@ -9,7 +9,10 @@ import (
 	"sync"
 	"sync/atomic"
 	"syscall"
+	"time"
 	"unsafe"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/redwingdb/redwing/internal/clock"
 )
@@ -23,6 +26,8 @@ const (
 	// a busy loop are shorter, and telling costs more than a microsecond. After 10 ms the scheduler
 	// would interrupt the loop.
 	rawWait = 5
+	// timerSlack is how much later than asked Linux ends a sleep, by default.
+	timerSlack = 50 * time.Microsecond
 )
 
 // loop is the event loop driver: one goroutine that polls many sockets, and gives each ready
@@ -30,16 +35,19 @@ const (
 // poller does not know. As with the goroutine driver, the holder of a connection's mutex owns
 // its session. A connection with long turns leaves the loop (conn.leaveLoopLocked).
 //
-//	poll --sockets are ready--> a turn each --> commit --> send --> posts --> commit --> poll
+// Each step is done for all ready sockets before the next one, so that the kernel and the
+// commands do not push each other out of the processor's caches.
+//
+//	poll --> read --> run --> commit --> send --> posts --> commit --> pause, if it pays --> poll
 type loop struct {
 	epfd, eventfd int
 	// idle is set while the loop sleeps or is about to. A post then signals the eventfd.
 	idle  atomic.Bool
+	ended atomic.Bool
 	conns atomic.Pointer[[]atomic.Pointer[conn]] // by descriptor; a snapshot that grows
 	mu    struct {
 		sync.Mutex
 		posted []*conn // whose sessions are to be woken
-		ended  bool
 	}
 }
 
@@ -71,10 +79,12 @@ func (l *loop) closeFDs() {
 }
 
 // run serves until end is called. One commit covers the writes of all sockets that were ready.
-func (l *loop) run(spent *loopTime, commit func(inPlace bool)) {
+func (l *loop) run(spent *loopTime, set *Settings, commit func(inPlace bool)) {
 	defer l.closeFDs()
 	var events [loopEvents]syscall.EpollEvent
 	var posted []*conn
+	var batch batching
+	var pause time.Duration
 	turned := make([]*conn, 0, loopEvents)
 	for turn := 1; ; turn++ {
 		n := 0
@@ -83,6 +93,10 @@ func (l *loop) run(spent *loopTime, commit func(inPlace bool)) {
 			l.idle.Store(false)
 			n = l.poll(events[:], 0)
 		} else {
+			if pause > 0 {
+				rest(pause)
+				spent.pauses.Add(1)
+			}
 			if n = l.poll(events[:], rawWait); n == 0 {
 				n = l.sleep(events[:])
 			}
@@ -97,10 +111,15 @@ func (l *loop) run(spent *loopTime, commit func(inPlace bool)) {
 			if fd == l.eventfd {
 				l.clearSignal()
 			} else if c := l.at(fd); c != nil {
-				c.turn(events[i].Events)
+				c.beginTurn(events[i].Events)
 				turned = append(turned, c)
 			}
 		}
+		batch.delay = time.Duration(set.BatchDelayMicros.Load()) * time.Microsecond
+		for _, c := range turned {
+			c.runTurn(&batch)
+		}
+		pause = batch.pauseAfter(len(turned))
 		commit(true)
 		for i, c := range turned {
 			c.endTurn()
@@ -119,7 +138,7 @@ func (l *loop) run(spent *loopTime, commit func(inPlace bool)) {
 			spent.turns.Add(timedTurns)
 			spent.nanos.Add(timedTurns * (clock.Mono() - began))
 		}
-		if l.over() {
+		if l.ended.Load() {
 			return
 		}
 	}
@@ -142,6 +161,12 @@ func (l *loop) sleep(events []syscall.EpollEvent) int {
 		return 0
 	}
 	return n
+}
+
+// rest sleeps for about d, whatever arrives. The scheduler is not told of that.
+func rest(d time.Duration) {
+	ts := syscall.NsecToTimespec(int64(max(d-timerSlack, time.Microsecond)))
+	syscall.RawSyscall(syscall.SYS_NANOSLEEP, uintptr(unsafe.Pointer(&ts)), 0, 0) // a signal ends it early
 }
 
 // clearSignal resets the eventfd.
@@ -179,17 +204,9 @@ func (l *loop) takePosted(spare []*conn) []*conn {
 	return posted
 }
 
-func (l *loop) over() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.mu.ended
-}
-
 // end makes run return. REQUIRES: every connection has ended.
 func (l *loop) end() {
-	l.mu.Lock()
-	l.mu.ended = true
-	l.mu.Unlock()
+	l.ended.Store(true)
 	l.signal()
 }
 
@@ -232,10 +249,11 @@ func (l *loop) setEvents(fd int, from, to uint32) error {
 	return syscall.EpollCtl(l.epfd, op, fd, &event)
 }
 
-// readFD reads what there is, io.EOF at the end.
+// readFD reads what there is, io.EOF at the end. The calls for sockets skip the checks that read and
+// write make for files.
 func readFD(fd int, b []byte) (int, error) {
 	for {
-		n, _, errno := syscall.RawSyscall(syscall.SYS_READ, uintptr(fd), uintptr(unsafe.Pointer(&b[0])), uintptr(len(b)))
+		n, _, errno := syscall.RawSyscall6(unix.SYS_RECVFROM, uintptr(fd), uintptr(unsafe.Pointer(&b[0])), uintptr(len(b)), 0, 0, 0)
 		switch {
 		case errno == syscall.EINTR:
 		case errno == syscall.EAGAIN:
@@ -254,7 +272,7 @@ func readFD(fd int, b []byte) (int, error) {
 func writeFD(fd int, b []byte) (int, error) {
 	b = b[:min(len(b), turnWrite)]
 	for {
-		n, _, errno := syscall.RawSyscall(syscall.SYS_WRITE, uintptr(fd), uintptr(unsafe.Pointer(&b[0])), uintptr(len(b)))
+		n, _, errno := syscall.RawSyscall6(unix.SYS_SENDTO, uintptr(fd), uintptr(unsafe.Pointer(&b[0])), uintptr(len(b)), unix.MSG_NOSIGNAL, 0, 0)
 		switch errno {
 		case 0:
 			return int(n), nil

@@ -20,7 +20,7 @@ type loop struct{}
 
 func newLoop() (*loop, error) { return nil, errNoLoop }
 
-func (*loop) run(*loopTime, func(inPlace bool)) {}
+func (*loop) run(*loopTime, *Settings, func(inPlace bool)) {}
 
 func (*loop) end() {}
 

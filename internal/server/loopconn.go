@@ -96,9 +96,9 @@ func (c *conn) setEventsLocked(events uint32) bool {
 	return true
 }
 
-// turn reads once and runs what is complete. The loop calls it when the socket is ready, and
-// endTurn after the turns of all ready sockets, so that their replies are committed together.
-func (c *conn) turn(events uint32) {
+// beginTurn reads once. The loop calls it when the socket is ready. It then calls runTurn and
+// endTurn, each for all ready sockets, so that their replies are committed together.
+func (c *conn) beginTurn(events uint32) {
 	if !c.lockLooped() {
 		return // it has left the loop since the poll
 	}
@@ -117,7 +117,8 @@ func (c *conn) turn(events uint32) {
 		} else if space := s.ReadSpace(); space != nil {
 			switch n, err := readFD(c.mu.fd, space); {
 			case err == nil:
-				s.Advance(n)
+				s.Received(n)
+				c.mu.received = true
 			case err != errWouldBlock:
 				c.mu.readPaused = true // commands that have begun still end
 				s.EOF()
@@ -128,7 +129,24 @@ func (c *conn) turn(events uint32) {
 	}
 }
 
-// turnTLSLocked is the reading part of a turn over TLS. A socket that is read to its end may leave
+// runTurn runs the requests that beginTurn has read, and tells batch of them.
+func (c *conn) runTurn(batch *batching) {
+	if !c.lockLooped() {
+		return
+	}
+	defer c.mu.Unlock()
+	s := c.mu.s
+	if c.mu.received {
+		c.mu.received = false
+		s.Advance(0)
+	}
+	if at := s.client.lastInputAt; at != c.mu.readAt {
+		batch.read(c.mu.readAt, at)
+		c.mu.readAt = at
+	}
+}
+
+// turnTLSLocked reads over TLS and runs what is complete. A socket that is read to its end may leave
 // records in the buffer of crypto/tls, of which no event tells: a post brings the next turn then.
 func (c *conn) turnTLSLocked() {
 	s, secure := c.mu.s, c.mu.tls

@@ -70,11 +70,14 @@ func (s *Session) RunNested(c *command.Ctx) error {
 		srv.countError(e.Error())
 		err = e
 	}
-	now := clock.Mono()
-	s.commandRan(spec, c.Args, now-began, len(n.Out.Buf))
-	if !c.Owner {
+	var now int64
+	if c.Owner {
+		now = clock.Mono()
+	} else {
+		now = max(s.watch.Now(), began)
 		s.now = now
 	}
+	s.commandRan(spec, c.Args, now-began, len(n.Out.Buf))
 	return err
 }
 

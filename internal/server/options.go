@@ -167,17 +167,18 @@ type Settings struct {
 	PubSubHard, PubSubSoft, PubSubSoftSecs atomic.Int64
 	MaxClients                             atomic.Int64 // maxclients
 	// maxmemory-clients in bytes, or minus a percentage of maxmemory; 0: no limit
-	ClientMemory    atomic.Int64
-	TimeoutSecs     atomic.Int64 // timeout of idle clients, 0: none
-	KeepAliveSecs   atomic.Int64 // tcp-keepalive, 0: off
-	ProtectedMode   atomic.Bool  // protected-mode
-	DebugCommand    atomic.Int32 // enable-debug-command, a DebugCommand
-	CertUser        atomic.Int32 // tls-auth-clients-user, a CertUser
-	ReplicaReadOnly atomic.Bool  // replica-read-only
-	ReplicationTLS  atomic.Bool  // tls-replication
-	ServeStale      atomic.Bool  // replica-serve-stale-data
-	FullCoverage    atomic.Bool  // cluster-require-full-coverage
-	ReadsWhenDown   atomic.Bool  // cluster-allow-reads-when-down
+	ClientMemory     atomic.Int64
+	TimeoutSecs      atomic.Int64 // timeout of idle clients, 0: none
+	KeepAliveSecs    atomic.Int64 // tcp-keepalive, 0: off
+	BatchDelayMicros atomic.Int64 // io-batch-delay, 0: off
+	ProtectedMode    atomic.Bool  // protected-mode
+	DebugCommand     atomic.Int32 // enable-debug-command, a DebugCommand
+	CertUser         atomic.Int32 // tls-auth-clients-user, a CertUser
+	ReplicaReadOnly  atomic.Bool  // replica-read-only
+	ReplicationTLS   atomic.Bool  // tls-replication
+	ServeStale       atomic.Bool  // replica-serve-stale-data
+	FullCoverage     atomic.Bool  // cluster-require-full-coverage
+	ReadsWhenDown    atomic.Bool  // cluster-allow-reads-when-down
 	// cluster-allow-pubsubshard-when-down
 	ShardChannelsWhenDown atomic.Bool
 	// AwaitDurable delays each reply until the newest effect of the slots that its command has

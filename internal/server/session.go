@@ -105,11 +105,18 @@ func (s *Session) MayRead() bool {
 	return !s.in.ended && s.in.w-s.in.r-s.req.size < blockedRead
 }
 
-// Advance takes n bytes that the driver has put into ReadSpace and runs the commands that are
-// complete. Their replies are in the output when it returns.
-func (s *Session) Advance(n int) {
+// Received takes n bytes that the driver has put into ReadSpace. The driver calls Advance later.
+func (s *Session) Received(n int) {
 	s.in.w += n
 	s.tally.received(n)
+}
+
+// Advance takes n more bytes as Received does, and runs the commands that are complete. Their
+// replies are in the output when it returns.
+func (s *Session) Advance(n int) {
+	if n > 0 {
+		s.Received(n)
+	}
 	s.client.lastInputAt = s.tick()
 	s.takeLate()
 	if limit := s.srv.o.Settings.QueryBuffer.Load(); int64(s.in.w-s.in.r+s.tx.bytes) > limit {

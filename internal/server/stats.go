@@ -33,8 +33,8 @@ type counters struct {
 }
 
 // loopTime counts the turns of all event loops, and how long they took without sleep. One of timedTurns is
-// timed and stands for the others.
-type loopTime struct{ turns, nanos atomic.Int64 }
+// timed and stands for the others. pauses are those of batching.
+type loopTime struct{ turns, nanos, pauses atomic.Int64 }
 
 const timedTurns = 16
 
@@ -44,14 +44,14 @@ type specStats struct {
 	latency                        atomic.Pointer[observe.Histogram] // nil: no run was timed
 }
 
-// timed counts a run that took as long as the bucket says.
-func (st *specStats) timed(bucket uint16) {
+// timed counts n runs that took as long as the bucket says.
+func (st *specStats) timed(bucket uint16, n uint64) {
 	h := st.latency.Load()
 	if h == nil {
 		st.latency.CompareAndSwap(nil, new(observe.Histogram))
 		h = st.latency.Load()
 	}
-	h.Add(bucket, 1)
+	h.Add(bucket, n)
 }
 
 const (
@@ -141,10 +141,26 @@ func (t *tally) replace(srv *Server, spec *command.Spec) int {
 	return i
 }
 
-// flushTimes adds the times to the shared histograms.
+// flushTimes adds the times to the shared histograms. Most are in a few buckets, which all loops write
+// to, so equal ones are added together.
 func (t *tally) flushTimes() {
+	type group struct{ time, n uint16 }
+	add := func(g group) {
+		if g.n != 0 {
+			t.specs[g.time>>observe.BucketBits].shared.timed(g.time&(1<<observe.BucketBits-1), uint64(g.n))
+		}
+	}
+	var groups [16]group
 	for _, x := range t.times[:t.timed] {
-		t.specs[x>>observe.BucketBits].shared.timed(x & (1<<observe.BucketBits - 1))
+		g := &groups[int(x)%len(groups)]
+		if g.time != x {
+			add(*g)
+			*g = group{time: x}
+		}
+		g.n++
+	}
+	for _, g := range groups {
+		add(g)
 	}
 	t.timed = 0
 }
@@ -278,7 +294,8 @@ func (srv *Server) Totals(client command.Client) command.Totals {
 		InputDisconnects: st.inputOver.Load(), OutputDisconnects: st.outputOver.Load(),
 		GrownBuffers: st.grown.Load(), ShrunkBuffers: st.shrunk.Load(),
 		Loops: int64(max(srv.o.Loops, 1)), LoopTurns: st.loops.turns.Load(), LoopNanos: st.loops.nanos.Load(), CommandNanos: st.commandNanos.Load(),
-		Watching: st.watching.Load(), WatchedKeys: srv.observers.Watches.Keys(), Subscribers: st.subscribers.Load(),
+		LoopPauses: st.loops.pauses.Load(),
+		Watching:   st.watching.Load(), WatchedKeys: srv.observers.Watches.Keys(), Subscribers: st.subscribers.Load(),
 		Hits: st.hits.Load(), Misses: st.misses.Load(),
 		RejectedCalls: st.rejected.Load(), ErrorReplies: st.errors.Load(),
 		Clients: int64(srv.Clients()), Blocked: st.blocked.Load(), TimedBlocked: st.timed.Load(),
@@ -329,7 +346,7 @@ func (srv *Server) ResetStats(client command.Client) {
 	srv.collect(self)
 	for _, c := range []*atomic.Int64{&st.commands, &st.netIn, &st.netOut, &st.reads, &st.writes, &st.connections, &st.refused,
 		&st.evicted, &st.hits, &st.misses, &st.rejected, &st.errors, &st.protocolErrors,
-		&st.inputOver, &st.outputOver, &st.grown, &st.shrunk, &st.loops.turns, &st.loops.nanos, &st.commandNanos} {
+		&st.inputOver, &st.outputOver, &st.grown, &st.shrunk, &st.loops.turns, &st.loops.nanos, &st.loops.pauses, &st.commandNanos} {
 		c.Store(0)
 	}
 	srv.specs.RLock()

@@ -104,6 +104,7 @@ func (d *Deps) infoStats(f *fields, c *command.Ctx) {
 	f.add("reply_buffer_shrinks", t.ShrunkBuffers)
 	f.add("reply_buffer_expands", t.GrownBuffers)
 	f.add("eventloop_cycles", t.LoopTurns)
+	f.add("eventloop_batch_delays", t.LoopPauses)
 	f.add("eventloop_duration_sum", t.LoopNanos/1000)
 	f.add("eventloop_duration_cmd_sum", t.CommandNanos/1000)
 	f.addf("instantaneous_eventloop_cycles_per_sec", "%.0f", rates[turnRate])
