@@ -61,7 +61,8 @@ fuzz: ## run every fuzz target for FUZZTIME (default 10s)
 	done
 
 bench: redis build ## compare bin/redwing with redis-server side by side, BENCH='-quick -only GET'
-	$(GO) run ./bench $(BENCH)
+	$(GO) build -o bin/trivial ./bench/trivial
+	$(GO) run ./bench -trivial bin/trivial $(BENCH)
 
 bench-types: redis build ## compare what each type of value costs, BENCH='-quick -only CPU'
 	$(GO) run ./bench -types $(BENCH)

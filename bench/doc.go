@@ -7,7 +7,7 @@
 // quartiles. CPU time is that of all threads of a server, as the kernel's scheduler counts it.
 //
 // Without flags it measures CPU time and throughput of common commands, in several modes, synchronous
-// writes with one replica, and the memory of a key.
+// writes with one replica, two event loops against one, and the memory of a key.
 //
 // With -idle it measures what servers cost that nobody uses: alone, with many connections, and in a
 // cluster.

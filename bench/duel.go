@@ -43,23 +43,38 @@ func (l load) duel(ctx context.Context, o *options, t *table) error {
 		}
 	}
 	time.Sleep(settleAfterFlush)
-	cpu, rate := make([][]float64, len(servers)), make([][]float64, len(servers))
-	for round := range o.rounds + 1 {
-		for _, i := range rand.Perm(len(servers)) {
-			got, err := servers[i].burst(ctx, o, l)
-			if err != nil {
-				return fmt.Errorf("%s: %w", servers[i].name, err)
-			}
-			if round > 0 { // the first one creates the keys
-				cpu[i], rate[i] = append(cpu[i], got.cpuMicros), append(rate[i], got.rate)
-			}
+	cpu, rate, err := alternate(o.rounds, len(servers), func(i int) (sample, error) {
+		got, err := servers[i].burst(ctx, o, l)
+		if err != nil {
+			err = fmt.Errorf("%s: %w", servers[i].name, err)
 		}
+		return got, err
+	})
+	if err != nil {
+		return err
 	}
 	t.add(figure{l.name, cpuUnit, l.target, cpu})
 	if l.throughput {
 		t.add(figure{l.name + ", throughput", "/s", "", rate})
 	}
 	return nil
+}
+
+// alternate gives each of n rivals one burst a round, in changing order. It returns their samples by round.
+func alternate(rounds, n int, burst func(i int) (sample, error)) (cpu, rate [][]float64, err error) {
+	cpu, rate = make([][]float64, n), make([][]float64, n)
+	for round := range rounds + 1 {
+		for _, i := range rand.Perm(n) {
+			got, err := burst(i)
+			if err != nil {
+				return nil, nil, err
+			}
+			if round > 0 { // the first one creates the keys
+				cpu[i], rate[i] = append(cpu[i], got.cpuMicros), append(rate[i], got.rate)
+			}
+		}
+	}
+	return cpu, rate, nil
 }
 
 // cpuUnit is that of CPU time an operation.

@@ -16,6 +16,8 @@ import (
 type options struct {
 	node, redis   string
 	peers, before string
+	trivial       string
+	scale         int
 	rounds        int
 	clients       int
 	keys          int
@@ -33,10 +35,12 @@ func main() {
 	flag.StringVar(&o.redis, "redis", "redis-server", "path of redis-server")
 	flag.StringVar(&o.peers, "peers", os.Getenv("REDWING_PEERS"), "the folder of valkey-server, to compare with Valkey too")
 	flag.StringVar(&o.before, "before", "", "paths of other node binaries to compare with, separated by commas, such as the build before a change")
+	flag.StringVar(&o.trivial, "trivial", "", "path of a build of bench/trivial, a server that stores nothing, to compare with")
+	flag.IntVar(&o.scale, "scale", 1, "with -types, how many times the usual data to write")
 	flag.IntVar(&o.rounds, "rounds", 15, "bursts a measurement for each server")
 	flag.IntVar(&o.clients, "clients", 50, "connections of redis-benchmark")
 	flag.IntVar(&o.keys, "keys", 1_000_000, "keys of the memory measurement, and with -moves values of 1 KB")
-	flag.StringVar(&o.only, "only", "", "run only the rows with one of these parts in their names, separated by commas")
+	flag.StringVar(&o.only, "only", "", "run only the rows with one of these parts in their names, separated by commas; ^ and $ match their ends")
 	flag.BoolVar(&o.types, "types", false, "measure the types of values instead")
 	flag.BoolVar(&o.scripts, "scripts", false, "measure Lua scripts instead")
 	flag.BoolVar(&o.moves, "moves", false, "measure slot moves instead, each once")
@@ -75,15 +79,16 @@ func (o *options) programs() []program {
 // wants says whether the row of this name is to be run.
 func (o *options) wants(name string) bool {
 	for part := range strings.SplitSeq(o.only, ",") {
-		if strings.Contains(name, part) {
+		if strings.Contains("^"+name+"$", part) {
 			return true
 		}
 	}
 	return false
 }
 
-// scaled returns n, or a quarter of it with -quick.
+// scaled returns n times -scale, and a quarter of that with -quick.
 func (o *options) scaled(n int) int {
+	n *= o.scale
 	if o.quick {
 		return max(1, n/4)
 	}
@@ -99,10 +104,10 @@ func run(ctx context.Context, o *options) error {
 	switch {
 	case o.types:
 		return measureSuites(ctx, o, []suite{
-			{"resident bytes an element", "", memoryRows()},
+			{"resident bytes an element", "", memoryRows(o)},
 			{"server CPU an operation, pipeline 16", "plain", duelRows(typeLoads())},
 			{"longest waits", "", stallRows()},
-			{"waits of other clients", "", waitRows()},
+			{"waits at half load, no pipeline", "", waitRows()},
 			{"saving and loading", "", saveRows()},
 			{"replication", "", resyncRows()},
 		})
@@ -115,6 +120,7 @@ func run(ctx context.Context, o *options) error {
 	}
 	return measureSuites(ctx, o, []suite{
 		{"server CPU an operation", "plain", duelRows(commonLoads())},
+		{"two event loops, pipeline 1000", "", loopRows()},
 		{"cluster mode", "cluster", duelRows(keyLoads("cluster "))},
 		{"appendfsync everysec", "everysec", duelRows(writeLoads("everysec "))},
 		{"appendfsync always", "always", duelRows(writeLoads("always "))},

@@ -22,7 +22,7 @@ type dataSet struct {
 // settle is the time after the changes of a data set in which servers may tidy up.
 const settle = 5 * time.Second
 
-func memoryRows() (rows []row) {
+func memoryRows(o *options) (rows []row) {
 	member := func(i int) string { return fmt.Sprintf("member:%08d", i) }
 	// hundred adds 100 elements to a new key with each request.
 	hundred := func(command string, words func(j int) []string) func(i int) []string {
@@ -61,7 +61,7 @@ func memoryRows() (rows []row) {
 			return set(value[:random.IntN(len(value))])
 		}
 	}
-	key := func(n int) string { return fmt.Sprintf("key:%012d", random.IntN(n)) }
+	key := func(n int) string { return fmt.Sprintf("key:%012d", random.IntN(o.scaled(n))) }
 	for _, f := range []dataSet{
 		{"memory of strings of 16+64 bytes", "<= 0.80", 1_000_000, 1, str, nil},
 		{"memory of strings with an expiry", "<= 0.80", 1_000_000, 1, func(i int) []string { return append(str(i), "EX", strconv.Itoa(100_000+i)) }, nil},
@@ -95,11 +95,15 @@ func memoryRows() (rows []row) {
 	return rows
 }
 
-// measure writes the data set to all servers and compares the resident memory, which includes the
+// measure writes the data set to all servers and compares the resident memory, with and without the
 // empty process.
 func (f dataSet) measure(ctx context.Context, o *options, t *table) error {
 	n := o.scaled(f.requests)
 	return withAll(ctx, o, "plain", func(servers []*server) error {
+		empty, err := forAll(servers, (*server).resident)
+		if err != nil {
+			return err
+		}
 		bytes, err := forAll(servers, func(s *server) (float64, error) {
 			if err := s.send(ctx, n, f.request); err != nil {
 				return 0, err
@@ -119,6 +123,10 @@ func (f dataSet) measure(ctx context.Context, o *options, t *table) error {
 			return err
 		}
 		t.add(figure{f.name, "B", f.target, once(bytes...)})
+		for i := range bytes {
+			bytes[i] -= float64(empty[i]) / float64(n*f.elements)
+		}
+		t.add(figure{"  without the empty process", "B", "", once(bytes...)})
 		return nil
 	})
 }

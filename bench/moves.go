@@ -55,7 +55,7 @@ func measureMoves(ctx context.Context, o *options) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	list := movers(o)
+	list := slices.DeleteFunc(movers(o), func(m *mover) bool { return !o.wants(m.name) })
 	for _, m := range list {
 		if m.pair.servers[0] != nil {
 			continue
@@ -73,7 +73,7 @@ func measureMoves(ctx context.Context, o *options) (err error) {
 	return nil
 }
 
-// movers returns the ways that -only selects.
+// movers returns the ways of all programs.
 func movers(o *options) (list []*mover) {
 	reshard := func(pipeline string) func(from, to *server, toID string, n int) []string {
 		return func(from, _ *server, toID string, n int) []string {
@@ -97,7 +97,7 @@ func movers(o *options) (list []*mover) {
 			}})
 		}
 	}
-	return slices.DeleteFunc(list, func(m *mover) bool { return !o.wants(m.name) })
+	return list
 }
 
 // awaitFirstSlot waits until s owns slot 0.
@@ -187,13 +187,28 @@ func compareMoves(ctx context.Context, o *options, data *moveData, list []*mover
 	return nil
 }
 
-// measure moves the slots once. The row before it shows the same clients without a move.
-func (m *mover) measure(ctx context.Context, data *moveData, out *tabwriter.Writer) error {
+// move moves the lowest n slots to the other server, and returns the CPU time of the tool.
+func (m *mover) move(ctx context.Context, n int) (tool time.Duration, err error) {
 	from, to := m.pair.servers[m.pair.at], m.pair.servers[1-m.pair.at]
 	id, err := to.ask("CLUSTER MYID")
 	if err != nil {
-		return err
+		return 0, err
 	}
+	words := m.command(from, to, strings.TrimSpace(id), n)
+	cmd := exec.CommandContext(ctx, words[0], words[1:]...)
+	text, err := cmd.CombinedOutput()
+	if err != nil {
+		return 0, fmt.Errorf("%w: %s", err, text[max(0, len(text)-1000):])
+	}
+	if m.await != nil {
+		err = m.await(ctx, to)
+	}
+	m.pair.at = 1 - m.pair.at
+	return cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), err
+}
+
+// measure moves the slots once. The row before it shows the same clients without a move.
+func (m *mover) measure(ctx context.Context, data *moveData, out *tabwriter.Writer) error {
 	quiet, err := m.pair.observe(data, func() error {
 		select {
 		case <-time.After(2 * time.Second):
@@ -205,17 +220,11 @@ func (m *mover) measure(ctx context.Context, data *moveData, out *tabwriter.Writ
 	if err != nil {
 		return err
 	}
-	words := m.command(from, to, strings.TrimSpace(id), data.slots)
-	cmd := exec.CommandContext(ctx, words[0], words[1:]...)
-	moving, err := m.pair.observe(data, func() error {
-		text, err := cmd.CombinedOutput()
-		if err != nil {
-			return fmt.Errorf("%w: %s", err, text[max(0, len(text)-1000):])
-		}
-		if m.await != nil {
-			return m.await(ctx, to)
-		}
-		return nil
+	at := m.pair.at
+	var tool time.Duration
+	moving, err := m.pair.observe(data, func() (err error) {
+		tool, err = m.move(ctx, data.slots)
+		return err
 	})
 	if err != nil {
 		return err
@@ -224,9 +233,6 @@ func (m *mover) measure(ctx context.Context, data *moveData, out *tabwriter.Writ
 	for i := range moving.cpu {
 		moving.cpu[i] -= quiet.cpu[i] / float64(quiet.requests()) * float64(moving.requests())
 	}
-	at := m.pair.at
-	m.pair.at = 1 - at
-	tool := cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
 	fmt.Fprintf(out, "before\t\t\t\t\t\t%s\t%s\t\n", quiet.writers.summary(), quiet.others.summary())
 	fmt.Fprintf(out, "%s\t%.2f s\t%.0f\t%.2f s\t%.2f s\t%.2f s\t%s\t%s\t\n", m.name, moving.took.Seconds(), float64(data.bytes)/1e6/moving.took.Seconds(),
 		moving.cpu[at], moving.cpu[1-at], tool.Seconds(), moving.writers.summary(), moving.others.summary())

@@ -66,6 +66,8 @@ func startServer(ctx context.Context, p program, dir, mode string, env, extra []
 	switch mode {
 	case "cluster", "member":
 		args = append(args, "--cluster-enabled", "yes")
+	case "two loops":
+		args = append(args, "--io-threads", "2")
 	case "everysec", "always":
 		args = append(args, "--appendonly", "yes", "--appendfsync", mode)
 	}

@@ -150,17 +150,13 @@ func (s *server) measureExpiry(ctx context.Context, n int) (back, wait float64, 
 	if err != nil {
 		return 0, 0, err
 	}
-	due := time.Now().Add(time.Duration(4+n/50_000) * time.Second)
-	at := strconv.FormatInt(due.UnixMilli(), 10)
-	if err := s.send(ctx, n, func(i int) []string { return []string{"SET", fmt.Sprintf("key:%012d", i), value, "PXAT", at} }); err != nil {
+	if err := s.expireAtOnce(ctx, n); err != nil {
 		return 0, 0, err
 	}
+	due := time.Now().Add(beforeExpiry)
 	full, err := s.usedMemory()
 	if err != nil {
 		return 0, 0, err
-	}
-	if time.Now().After(due) {
-		return 0, 0, errors.New("filling took too long")
 	}
 	p, err := s.startProbe()
 	if err != nil {

@@ -42,10 +42,12 @@ type table struct {
 
 func newTable(s suite, o *options) *table {
 	t := &table{title: s.title, mode: s.mode, programs: o.programs()}
+	if o.trivial != "" && (s.mode == "plain" || s.mode == "always") {
+		t.programs = append(t.programs, program{"trivial", o.trivial})
+	}
 	for _, p := range t.programs[1:] {
 		t.others = append(t.others, p.name)
 	}
-	t.cpuLogs = make([][]float64, len(t.others))
 	return t
 }
 
@@ -69,6 +71,7 @@ func line(name, ours string, others []string, target string) {
 func (t *table) add(f figure) {
 	if !t.began {
 		t.began = true
+		t.cpuLogs = make([][]float64, len(t.others))
 		var heads []string
 		for _, name := range t.others {
 			heads = append(heads, name+", ratio (quartiles)")

@@ -4,107 +4,165 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
+	"slices"
 	"strconv"
-	"strings"
 	"syscall"
 	"time"
+
+	"github.com/redwingdb/redwing/internal/slots"
 )
 
 func waitRows() []row {
-	return []row{{"waits while data is copied", compareCopies}}
+	return []row{{"waits while data is copied or expires", compareChores}, {"waits while slots move", compareMoveWaits}}
 }
 
-// copies are the ways in which a server copies all its data while it serves clients. start begins
-// one, and INFO says done once it is over.
-var copies = []struct {
-	name, done string
-	start      func(ctx context.Context, s, replica *server) error
-}{
-	{"no copy", "", nil},
-	{"BGSAVE", "rdb_bgsave_in_progress:0", func(ctx context.Context, s, _ *server) error { return s.await(ctx, "BGSAVE", "+") }},
-	{"AOF rewrite", "aof_rewrite_in_progress:0", func(ctx context.Context, s, _ *server) error { return s.await(ctx, "BGREWRITEAOF", "+") }},
-	{"full sync", "state=online", func(ctx context.Context, s, replica *server) error {
-		return replica.await(ctx, fmt.Sprintf("REPLICAOF 127.0.0.1 %d", s.port), "+OK")
-	}},
+// chore is work that a server does while it serves clients. i is the server's index.
+type chore struct {
+	name    string
+	prepare func(i int) error // may be nil
+	run     func(i int) error
 }
 
-// compareCopies measures the waits of a client while the server copies its data and others write
-// 20,000 times a second.
-func compareCopies(ctx context.Context, o *options, t *table) error {
+// compareChores measures the waits of clients while a server copies its 2 million keys, or a million others expire.
+func compareChores(ctx context.Context, o *options, t *table) error {
 	n := o.scaled(2_000_000)
 	return withAll(ctx, o, "plain", func(servers []*server) error {
 		return withAll(ctx, o, "plain", func(replicas []*server) error {
-			p999, longest := make([][]float64, len(copies)), make([][]float64, len(copies))
 			for i, s := range servers {
-				if err := errors.Join(replicas[i].yield(), s.fill(ctx, n)); err != nil {
+				if err := errors.Join(replicas[i].yield(), s.fill(ctx, n), s.await(ctx, "CONFIG SET repl-diskless-sync-delay 0", "+OK")); err != nil {
 					return err
 				}
-				for j := range copies {
-					waits, err := s.measureCopy(ctx, n, j, replicas[i])
-					if err != nil {
-						return fmt.Errorf("%s, %s: %w", s.name, copies[j].name, err)
-					}
-					p999[j] = append(p999[j], millis(waits[len(waits)*999/1000]))
-					longest[j] = append(longest[j], millis(waits[len(waits)-1]))
+			}
+			save := func(command, done string) func(int) error {
+				return func(i int) error {
+					return errors.Join(servers[i].await(ctx, command, "+"), servers[i].await(ctx, "INFO persistence", done))
 				}
 			}
-			for j, c := range copies {
-				over := make([]float64, len(servers))
-				for i := range over {
-					over[i] = p999[j][i] / p999[0][i]
-				}
-				t.add(figure{c.name + ", p99.9 of others", "ms", "", once(p999[j]...)})
-				t.add(figure{c.name + ", p99.9 over that without a copy", "", "<= 1.5", once(over...)})
-				t.add(figure{c.name + ", longest wait of others", "ms", "<= 5 ms", once(longest[j]...)})
-			}
-			return nil
+			key := func() string { return fmt.Sprintf("key:%012d", rand.IntN(n)) }
+			return compareWaits(ctx, o, t, servers, key, []chore{
+				{name: "BGSAVE", run: save("BGSAVE", "rdb_bgsave_in_progress:0")},
+				{name: "AOF rewrite", run: save("BGREWRITEAOF", "aof_rewrite_in_progress:0")},
+				{"full sync", func(i int) error { return replicas[i].await(ctx, "FLUSHALL SYNC", "+OK") }, func(i int) error {
+					r := replicas[i]
+					return errors.Join(r.await(ctx, fmt.Sprintf("REPLICAOF 127.0.0.1 %d", servers[i].port), "+OK"),
+						r.await(ctx, "INFO replication", "master_link_status:up"), r.await(ctx, "REPLICAOF NO ONE", "+OK"))
+				}},
+				{"expiry", func(i int) error { return servers[i].expireAtOnce(ctx, n/2) },
+					func(i int) error { return servers[i].await(ctx, "INFO keyspace", ",expires=0,") }},
+			})
 		})
 	})
 }
 
-// leastCopy is how long the waits are measured at least. Short copies are repeated.
-const leastCopy = 4 * time.Second
+// beforeExpiry is the time that expireAtOnce leaves for starting clients.
+const beforeExpiry = 50 * time.Millisecond
 
-func (s *server) measureCopy(ctx context.Context, n, which int, replica *server) (waits []time.Duration, err error) {
-	ctx, cancel := context.WithCancel(ctx)
-	wrote := make(chan error, 1)
-	go func() { wrote <- s.overwrite(ctx, n) }()
-	defer func() {
-		cancel()
-		if werr := <-wrote; err == nil && !errors.Is(werr, context.Canceled) {
-			err = werr
-		}
-	}()
-	if err := pauseFor(ctx, 500*time.Millisecond); err != nil { // the writers warm up
-		return nil, err
+// expireAtOnce adds n keys with the same expiry, and returns just before that.
+func (s *server) expireAtOnce(ctx context.Context, n int) error {
+	due := time.Now().Add(time.Second + time.Duration(n)*3*time.Microsecond)
+	at := strconv.FormatInt(due.UnixMilli(), 10)
+	if err := s.send(ctx, n, func(i int) []string { return []string{"SET", fmt.Sprintf("ttl:%012d", i), value, "PXAT", at} }); err != nil {
+		return err
 	}
-	c := copies[which]
-	return s.measureWaits(func() error {
-		for began := time.Now(); time.Since(began) < leastCopy; {
-			if c.start != nil {
-				if err := c.start(ctx, s, replica); err != nil {
-					return err
-				}
-			}
-			for over := false; !over; {
-				if err := pauseFor(ctx, 20*time.Millisecond); err != nil {
-					return err
-				}
-				info, err := s.ask("INFO")
+	left := time.Until(due) - beforeExpiry
+	if left < 0 {
+		return errors.New("filling took too long")
+	}
+	return pauseFor(ctx, left)
+}
+
+// compareMoveWaits measures the waits of clients of a primary's other slots while it gives half a million
+// keys away. measureMoves has the clients of the slots that move.
+func compareMoveWaits(ctx context.Context, o *options, t *table) (err error) {
+	dir, err := os.MkdirTemp("", "redwing-bench")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+	var moving, staying []string
+	for i := range o.scaled(2_000_000) {
+		key := fmt.Sprintf("key:%012d", i)
+		if slot := slots.Of([]byte(key)); slot < maxMoved {
+			moving = append(moving, key)
+		} else if slot < firstSlots && len(staying) < 100_000 {
+			staying = append(staying, key)
+		}
+	}
+	list := slices.CompactFunc(movers(o), func(a, b *mover) bool { return a.pair == b.pair })
+	var sources []*server
+	for _, m := range list {
+		defer m.pair.stop()
+		if err := m.pair.start(ctx, dir); err != nil {
+			return err
+		}
+		s := m.pair.servers[0]
+		sources = append(sources, s)
+		if err := errors.Join(m.pair.servers[1].yield(), s.send(ctx, len(moving), func(i int) []string { return []string{"SET", moving[i], value} })); err != nil {
+			return err
+		}
+	}
+	move := func(i int) error {
+		_, err := list[i].move(ctx, maxMoved)
+		return err
+	}
+	moveBack := func(i int) error {
+		if list[i].pair.at == 0 {
+			return nil
+		}
+		return move(i)
+	}
+	return compareWaits(ctx, o, t, sources, func() string { return staying[rand.IntN(len(staying))] }, []chore{{"slot move", moveBack, move}})
+}
+
+// maxWaitRounds bounds the rounds of compareWaits, whose bursts take seconds.
+const maxWaitRounds = 5
+
+// compareWaits lets each server do each chore once a round, in changing order and at half load.
+func compareWaits(ctx context.Context, o *options, t *table, servers []*server, key func() string, chores []chore) error {
+	load, err := halfLoad(ctx, o, servers, key)
+	if err != nil {
+		return err
+	}
+	none := chore{name: fmt.Sprintf("%.0f requests a second", load.rate), run: func(int) error { return pauseFor(ctx, 2*time.Second) }}
+	var usual [][]float64 // p99.9 without a chore
+	for _, c := range append([]chore{none}, chores...) {
+		p50, p999, longest := make([][]float64, len(servers)), make([][]float64, len(servers)), make([][]float64, len(servers))
+		for range min(o.rounds, maxWaitRounds) {
+			for _, i := range rand.Perm(len(servers)) {
+				waits, err := c.measure(load, servers[i], i)
 				if err != nil {
-					return err
+					return fmt.Errorf("%s, %s: %w", servers[i].name, c.name, err)
 				}
-				over = strings.Contains(info, c.done)
-			}
-			if c.name == "full sync" {
-				if err := replica.await(ctx, "REPLICAOF NO ONE", "+OK"); err != nil {
-					return err
-				}
+				p50[i] = append(p50[i], millis(waits[len(waits)/2]))
+				p999[i] = append(p999[i], millis(waits[len(waits)*999/1000]))
+				longest[i] = append(longest[i], millis(waits[len(waits)-1]))
 			}
 		}
-		return nil
-	})
+		t.add(figure{c.name + ", median", "ms", "", p50})
+		t.add(figure{c.name + ", p99.9", "ms", "", p999})
+		t.add(figure{c.name + ", longest wait", "ms", "<= 5 ms", longest})
+		if usual == nil {
+			usual = p999
+			continue
+		}
+		over := make([]float64, len(servers))
+		for i := range over {
+			over[i] = median(p999[i]) / median(usual[i])
+		}
+		t.add(figure{c.name + ", p99.9 over the usual one", "", "<= 1.5", once(over...)})
+	}
+	return nil
+}
+
+func (c chore) measure(load steadyLoad, s *server, i int) ([]time.Duration, error) {
+	if c.prepare != nil {
+		if err := c.prepare(i); err != nil {
+			return nil, err
+		}
+	}
+	return load.during(s, func() error { return c.run(i) })
 }
 
 // yield gives all threads of s the lowest priority: a replica usually has a machine of its own.
