@@ -28,6 +28,9 @@ type input struct {
 // space returns room after the unread bytes. need is the known length of the current request,
 // 0: unknown. If pinned is set the bytes are not moved, since arguments in use point to them.
 func (in *input) space(need int, pinned bool) []byte {
+	if in.w == len(in.buf) && in.w > 0 && in.w < usualRead {
+		return in.grow(usualRead) // a full read: the client pipelines
+	}
 	if in.r == in.w && !pinned {
 		in.r, in.w = 0, 0
 		if cap(in.buf) > keepRead {
@@ -55,9 +58,11 @@ func (in *input) space(need int, pinned bool) []byte {
 		// that length is only a minimum.
 		size = max(min(need+firstRead, max(usualRead, 4*unread)), unread+unread/4)
 	}
-	if in.w == len(in.buf) && size < usualRead && in.buf != nil {
-		size = usualRead // a full read: the client pipelines
-	}
+	return in.grow(size)
+}
+
+// grow moves the unread bytes to a new buffer, and returns the room after them.
+func (in *input) grow(size int) []byte {
 	grown := make([]byte, size)
 	in.w = bulk.Copy(grown, in.buf[in.r:in.w])
 	in.r = 0

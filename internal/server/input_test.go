@@ -20,3 +20,14 @@ func TestInputOfManyArguments(t *testing.T) {
 		t.Errorf("%d bytes were moved for %d", moved, in.w)
 	}
 }
+
+func TestFullReadGrowsTheBuffer(t *testing.T) {
+	for _, incomplete := range []int{0, 10} {
+		var in input
+		in.w += len(in.space(0, false))
+		in.r = in.w - incomplete
+		if room := len(in.space(0, false)); room != usualRead-incomplete || in.w-in.r != incomplete {
+			t.Errorf("room for %d bytes after %d of %d unread ones", room, in.w-in.r, incomplete)
+		}
+	}
+}
