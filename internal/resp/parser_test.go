@@ -232,3 +232,17 @@ func BenchmarkParserSet(b *testing.B) {
 		})
 	}
 }
+
+func TestNumbersOfArguments(t *testing.T) {
+	for n := 1; n < 120; n++ {
+		args := strings.Repeat("$1\r\na\r\n", n)
+		if o := parseAll(t, &Parser{}, fmt.Appendf(nil, "*%d\r\n%s", n, args), nil); len(o.requests) != 1 || len(o.requests[0]) != n {
+			t.Errorf("%d arguments: %v", n, o)
+		}
+		for _, wrong := range []string{"*0%d\r\n%s", "*%d:\r\n%s"} {
+			if o := parseAll(t, &Parser{}, fmt.Appendf(nil, wrong, n, args), nil); o.err == nil {
+				t.Errorf("%q with %d: %v", wrong, n, o)
+			}
+		}
+	}
+}
