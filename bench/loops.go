@@ -22,8 +22,8 @@ const (
 
 func loopRows() []row {
 	return []row{
-		floodRow("two loops, GET", len("$64\r\n\r\n")+len(value), func(key string) []string { return []string{"GET", key} }),
-		floodRow("two loops, SET", len("+OK\r\n"), func(key string) []string { return []string{"SET", key, value} }),
+		floodRow("two loops GET", len("$64\r\n\r\n")+len(value), func(key string) []string { return []string{"GET", key} }),
+		floodRow("two loops SET", len("+OK\r\n"), func(key string) []string { return []string{"SET", key, value} }),
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 
 // Use sets c.DB to a database at nowMillis, for a command that is not part of an EXEC.
 func (c *Ctx) Use(db int, nowMillis int64, mode engine.AccessMode) {
-	c.DB = c.Keyspace.Access(db, nowMillis, mode)
+	c.DB.Reset(c.Keyspace, db, nowMillis, mode)
 	if !c.Observers.Wanted(NotifyNew | NotifyExpired | NotifyHash) {
 		return
 	}

@@ -23,7 +23,7 @@ func (c *Ctx) EachKey(first, step int) iter.Seq2[int, slots.Slot] {
 				n++
 			}
 			if sums[0] = 0; n > 1 {
-				c.Keyspace.Prefetch(c.DB.DB(), in[:n], keys[:n], &sums)
+				c.Keyspace.Prefetch(c.DB.DB(), c.Spec.Has(Write), in[:n], keys[:n], &sums)
 			}
 			for j := range n {
 				if sums[j] != 0 {

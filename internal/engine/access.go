@@ -50,8 +50,16 @@ func (a *Access) sum(key []byte) uint64 {
 }
 
 // Access returns an access to database db at nowMillis, Unix time in milliseconds.
-func (k *Keyspace) Access(db int, nowMillis int64, mode AccessMode) Access {
-	return Access{k: k, now: nowMillis, db: int32(db), mode: mode, lfu: k.eviction.lfu.Load()}
+func (k *Keyspace) Access(db int, nowMillis int64, mode AccessMode) (a Access) {
+	a.Reset(k, db, nowMillis, mode)
+	return a
+}
+
+// Reset is Keyspace.Access in place. It is for each command: a copy of fields that were just written
+// waits until they have reached the cache.
+func (a *Access) Reset(k *Keyspace, db int, nowMillis int64, mode AccessMode) {
+	*a = Access{}
+	a.k, a.now, a.db, a.mode, a.lfu = k, nowMillis, int32(db), mode, k.eviction.lfu.Load()
 }
 
 // DB returns the number of the database.
@@ -103,11 +111,11 @@ func (a *Access) findLocked(p *keyPos, s slots.Slot, key []byte) {
 	p.sp = p.sh.spaces[a.db].Load()
 	p.hash = a.sum(key)
 	p.local = a.k.local(s)
-	p.pos = table.Pos{}
 	if p.sp == nil {
+		p.pos = table.Pos{}
 		return
 	}
-	p.t = a.k.tableLocked(p.sh, p.sp, p.local)
+	a.k.openTableLocked(&p.t, p.sh, p.sp, p.local)
 	p.pos = p.t.Find(p.hash, key)
 	if p.found() {
 		p.rec = table.RecAt(p.sh.arena, p.pos.Ref)
@@ -175,7 +183,8 @@ func (a *Access) Peek(s slots.Slot, key []byte) (Record, bool) {
 	if sp == nil {
 		return Record{}, false
 	}
-	t := table.Table{A: sh.arena, H: &sp.headers[a.k.local(s)], Hash: &a.k.hash}
+	var t table.Table
+	t.A, t.H = sh.arena, &sp.headers[a.k.local(s)]
 	pos := t.Find(a.sum(key), key)
 	if pos.Ref == 0 {
 		return Record{}, false

@@ -224,7 +224,7 @@ func (k *Keyspace) fireAllLocked(sh *shard, sp *space, db int, due []wheelEntry,
 		}
 		for _, e := range group {
 			t := k.tableLocked(sh, sp, e.local())
-			t.PrefetchRecords(e.hash())
+			t.PrefetchRecords(e.hash(), true)
 		}
 		for _, e := range group {
 			if k.fireLocked(sh, sp, db, e, now, fields) {

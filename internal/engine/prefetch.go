@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"unsafe"
+
 	"github.com/redwingdb/redwing/internal/engine/table"
 	"github.com/redwingdb/redwing/internal/slots"
 )
@@ -17,8 +19,8 @@ const (
 // Prefetch brings the memory that Find will touch for each of keys into the cache, for all
 // keys at once instead of one after the other. With many keys a lookup is mostly two waits
 // for memory. keys[i] is of slot in[i]. It changes nothing and needs no lock. The hashes of the
-// keys are in sums then, for Access.Known; 0: none.
-func (k *Keyspace) Prefetch(db int, in []slots.Slot, keys [][]byte, sums *[PrefetchMax]uint64) {
+// keys are in sums then, for Access.Known; 0: none. write says that they will probably change.
+func (k *Keyspace) Prefetch(db int, write bool, in []slots.Slot, keys [][]byte, sums *[PrefetchMax]uint64) {
 	keys = keys[:min(len(keys), PrefetchMax)]
 	var tables [PrefetchMax]table.Table
 	for i, key := range keys {
@@ -35,7 +37,7 @@ func (k *Keyspace) Prefetch(db int, in []slots.Slot, keys [][]byte, sums *[Prefe
 	}
 	for i := range keys {
 		if sums[i] != 0 {
-			tables[i].PrefetchRecords(sums[i])
+			tables[i].PrefetchRecords(sums[i], write)
 		}
 	}
 }
@@ -53,7 +55,7 @@ func (k *Keyspace) guessTable(t *table.Table, db int, s slots.Slot) bool {
 
 // PrefetchElements is Prefetch for elements of one key, if that is a big hash, set or sorted set. It does
 // nothing if the key's shard has an owner. REQUIRES: no shard locked by the caller.
-func (k *Keyspace) PrefetchElements(db int, s slots.Slot, key []byte, elems [][]byte) {
+func (k *Keyspace) PrefetchElements(db int, write bool, s slots.Slot, key []byte, elems [][]byte) {
 	if !k.TryLock(k.Mask(s), nil) {
 		return
 	}
@@ -71,6 +73,12 @@ func (k *Keyspace) PrefetchElements(db int, s slots.Slot, key []byte, elems [][]
 		t.PrefetchBucket(sums[i])
 	}
 	for _, sum := range sums {
-		t.PrefetchRecords(sum)
+		t.PrefetchRecords(sum, write)
 	}
+}
+
+// PrefetchLock fetches the lock of a slot's data shard from the core that had it last. It pays one command
+// ahead: earlier, that core may take it back.
+func (k *Keyspace) PrefetchLock(s slots.Slot) {
+	table.PrefetchForWrite(unsafe.Pointer(&k.shards[k.ShardOf(s)].lock))
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+	"unsafe"
 
 	"github.com/redwingdb/redwing/internal/slots"
 )
@@ -36,8 +37,8 @@ func TestPrefetch(t *testing.T) {
 	group.Go(func() {
 		var sums [PrefetchMax]uint64
 		for i := range 2000 {
-			k.Prefetch(i&1, in[i:], keys[i:i+PrefetchMax+1], &sums)
-			k.Prefetch(0, []slots.Slot{slots.Of([]byte("no such key")), 0}, [][]byte{[]byte("no such key"), nil}, &sums)
+			k.Prefetch(i&1, i&2 != 0, in[i:], keys[i:i+PrefetchMax+1], &sums)
+			k.Prefetch(0, true, []slots.Slot{slots.Of([]byte("no such key")), 0}, [][]byte{[]byte("no such key"), nil}, &sums)
 		}
 	})
 	put()
@@ -50,7 +51,7 @@ func TestPrefetch(t *testing.T) {
 		t.Errorf("%d keys, want %d", n, len(keys))
 	}
 	var sums [PrefetchMax]uint64
-	if n := testing.AllocsPerRun(100, func() { k.Prefetch(0, in, keys[:PrefetchMax], &sums) }); n != 0 {
+	if n := testing.AllocsPerRun(100, func() { k.Prefetch(0, false, in, keys[:PrefetchMax], &sums) }); n != 0 {
 		t.Errorf("%v allocations", n)
 	}
 	for i, key := range keys[:PrefetchMax] {
@@ -58,5 +59,12 @@ func TestPrefetch(t *testing.T) {
 		if r, ok := a.Peek(in[i], key); !ok || string(r.Key()) != string(key) {
 			t.Fatalf("%s is not found by its known hash", key)
 		}
+	}
+}
+
+// PrefetchElements relies on this.
+func TestRootsBeginWithTheirTable(t *testing.T) {
+	if unsafe.Offsetof(hashRoot{}.fields)+unsafe.Offsetof(setRoot{}.members)+unsafe.Offsetof(zsetRoot{}.members) != 0 {
+		t.Error("a root has something before its table")
 	}
 }

@@ -9,21 +9,26 @@ import (
 	"github.com/redwingdb/redwing/internal/slots"
 )
 
+// cacheLine is the unit in which cores take memory from each other, in bytes.
+const cacheLine = 64
+
 // shard is a data shard: one lock, one arena, and its slots of every database.
 type shard struct {
 	lock           shardLock
-	changes        atomic.Int64 // what NoteChanges has counted; on the cache line of the lock
+	changes        atomic.Int64    // what NoteChanges has counted; on the cache line of the lock
+	_              [cacheLine]byte // what follows is read by all cores, and rarely written
 	arena          *arena.Arena
 	index          int
-	spaces         []atomic.Pointer[space]        // by database; written under lock, nil until its first key
+	spaces         []atomic.Pointer[space] // by database; written under lock, nil until its first key
+	_              [cacheLine]byte
 	detachedTables []*detachedTables              // guarded by lock: flushed and dropped tables, freed in steps
 	detachedValues []detachedValue                // guarded by lock: big values, freed in steps, the last one first
 	seed           uint64                         // guarded by lock: state of random
 	pinned         map[unsafe.Pointer]*pinnedRoot // guarded by lock: by the address of the root
 	lazyFree       lazyFree
-	pendingFrees   atomic.Int32 // len(detachedTables) + len(detachedValues), readable without the lock
-	digits         pairDigits   // guarded by lock: where integers of a listpack are formatted for callbacks
-	_              [32]byte     // keeps the locks of neighbours on different cache lines
+	pendingFrees   atomic.Int32    // len(detachedTables) + len(detachedValues), readable without the lock
+	digits         pairDigits      // guarded by lock: where integers of a listpack are formatted for callbacks
+	_              [cacheLine]byte // keeps the locks of neighbours on different cache lines
 }
 
 // space is the slots of one shard in one database. Everything except the counters is
@@ -97,12 +102,17 @@ func (k *Keyspace) spaceLocked(sh *shard, db int) *space {
 }
 
 // tableLocked returns the table of a local slot.
-func (k *Keyspace) tableLocked(sh *shard, sp *space, local uint32) table.Table {
-	t := table.Table{A: sh.arena, H: &sp.headers[local], Hash: &k.hash}
+func (k *Keyspace) tableLocked(sh *shard, sp *space, local uint32) (t table.Table) {
+	k.openTableLocked(&t, sh, sp, local)
+	return t
+}
+
+// openTableLocked is tableLocked in place, for the same reason as Access.Reset.
+func (k *Keyspace) openTableLocked(t *table.Table, sh *shard, sp *space, local uint32) {
+	t.A, t.H, t.Hash, t.Observer = sh.arena, &sp.headers[local], &k.hash, nil
 	if len(sp.activeScans) != 0 {
 		t.Observer = sp.observerLocked(local)
 	}
-	return t
 }
 
 func (sp *space) observerLocked(local uint32) *slotObserver {

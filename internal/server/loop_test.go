@@ -171,3 +171,21 @@ func TestSlowReaderDelaysNoOther(t *testing.T) {
 		w.want("+PONG")
 	}
 }
+
+// TestLeavingBetweenReadAndRun takes a connection from its loop when that has read a request and not run it.
+func TestLeavingBetweenReadAndRun(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("no event loops here")
+	}
+	h := newHarness(t, nil)
+	w := dial(t, serveTCP(t, h))
+	w.send("PING\r\n")
+	w.want("+PONG")
+	c := h.onlyConn()
+	c.mu.Lock()
+	c.mu.s.Received(copy(c.mu.s.ReadSpace(), "PING\r\n"))
+	c.mu.received = true
+	c.finishLoopTurnLocked(Turn{Busy: true})
+	c.mu.Unlock()
+	w.want("+PONG")
+}

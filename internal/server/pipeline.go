@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 
+	"github.com/redwingdb/redwing/internal/command"
 	"github.com/redwingdb/redwing/internal/engine"
 	"github.com/redwingdb/redwing/internal/resp"
 	"github.com/redwingdb/redwing/internal/slots"
@@ -41,14 +42,13 @@ type parsed struct {
 	sum    uint64
 }
 
-// next returns the next parsed request.
-func (a *pipeline) next() (p parsed, ok bool) {
+// next returns the next parsed request, or nil.
+func (a *pipeline) next() *parsed {
 	if a.i == a.n {
-		return p, false
+		return nil
 	}
-	p = a.reqs[a.i]
 	a.i++
-	return p, true
+	return &a.reqs[a.i-1]
 }
 
 // forget drops what points to the read buffer, so that its memory can be freed. REQUIRES: no
@@ -92,7 +92,8 @@ func (s *Session) parse() (more bool) {
 		switch {
 		case len(args) > from:
 			a.args = args
-			a.reqs[a.n] = parsed{args: args[from:len(args):len(args)], n: n}
+			r := &a.reqs[a.n]
+			r.args, r.n, r.keyArg, r.sum = args[from:len(args):len(args)], n, 0, 0
 			a.n++
 		case a.n > 0:
 			a.reqs[a.n-1].n += n
@@ -129,7 +130,7 @@ func (s *Session) prefetchElements() {
 		r := &a.reqs[i]
 		r.slot, r.keyArg, a.keys[i] = slot, 1, element(r.args)
 	}
-	s.srv.o.Keyspace.PrefetchElements(s.client.db, slot, key, a.keys[:a.n])
+	s.srv.o.Keyspace.PrefetchElements(s.client.db, s.writes(), slot, key, a.keys[:a.n])
 }
 
 // element guesses which argument is a field or member. It follows the key, but in commands of sorted
@@ -153,7 +154,7 @@ func (s *Session) prefetchKeys() {
 			keys++
 		}
 	}
-	s.srv.o.Keyspace.Prefetch(s.client.db, a.in[:keys], a.keys[:keys], &a.sums)
+	s.srv.o.Keyspace.Prefetch(s.client.db, s.writes(), a.in[:keys], a.keys[:keys], &a.sums)
 	keys = 0
 	for i := range a.reqs[:a.n] {
 		if r := &a.reqs[i]; r.keyArg != 0 {
@@ -162,6 +163,16 @@ func (s *Session) prefetchKeys() {
 		}
 	}
 }
+
+// prefetchNextLock fetches the lock that the next parsed request will take, where other loops use it too.
+func (s *Session) prefetchNextLock() {
+	if a := &s.in.pipeline; s.srv.o.Loops > 1 && a.i < a.n && a.reqs[a.i].keyArg != 0 {
+		s.srv.o.Keyspace.PrefetchLock(a.reqs[a.i].slot)
+	}
+}
+
+// writes guesses whether the parsed requests write, by the last one that ran.
+func (s *Session) writes() bool { return s.req.flags&command.Write != 0 }
 
 // firstKey guesses which argument is the first key of a request, 0: none. It is the first argument
 // of most commands, and the third of EVAL, EVALSHA and FCALL. A wrong guess costs little.

@@ -57,7 +57,7 @@ type request struct {
 }
 
 // begin makes p the request in progress.
-func (r *request) begin(p parsed) {
+func (r *request) begin(p *parsed) {
 	r.args, r.size, r.slot, r.sum, r.keyArg = p.args, p.n, p.slot, p.sum, p.keyArg
 	r.refreshed, r.delayed, r.reran, r.unsure, r.failoverUntil = false, false, false, false, 0
 	r.wrote, r.announced = false, false

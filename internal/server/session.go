@@ -215,14 +215,15 @@ func (s *Session) run() {
 			s.takeMessages()
 			continue
 		}
-		req, ok := s.in.pipeline.next()
-		if !ok {
+		req := s.in.pipeline.next()
+		if req == nil {
 			if !s.parse() {
 				break
 			}
 			continue
 		}
 		s.req.begin(req)
+		s.prefetchNextLock()
 		s.dispatch()
 		s.endRequest()
 	}

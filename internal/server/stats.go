@@ -56,7 +56,7 @@ func (st *specStats) timed(bucket uint16, n uint64) {
 
 const (
 	tallySpecs = 8 // a script and its commands
-	tallyTimes = 64
+	tallyTimes = 256
 	// flushCalls and flushNanos bound how far the sums lag behind a busy connection.
 	flushCalls = 256
 	flushNanos = 50_000_000
@@ -150,7 +150,7 @@ func (t *tally) flushTimes() {
 			t.specs[g.time>>observe.BucketBits].shared.timed(g.time&(1<<observe.BucketBits-1), uint64(g.n))
 		}
 	}
-	var groups [16]group
+	var groups [64]group
 	for _, x := range t.times[:t.timed] {
 		g := &groups[int(x)%len(groups)]
 		if g.time != x {

@@ -20,19 +20,27 @@ func (t *Table) PrefetchBucket(hash uint64) {
 
 // PrefetchRecords prefetches the records that Find will compare with the key, as far as the
 // first bucket tells. It reads the bucket, so PrefetchBucket should be called some time
-// before. It needs no lock either.
+// before. It needs no lock either. With write the records are taken from other cores at once.
 //
 //go:norace
-func (t *Table) PrefetchRecords(hash uint64) {
+func (t *Table) PrefetchRecords(hash uint64, write bool) {
 	b := (*bucket)(t.A.Guess(t.H.arr, uintptr(uint32(hash)&(1<<t.H.lg-1))*BucketBytes))
 	if b == nil {
 		return
 	}
 	low, high := b.match(tagOf(hash))
 	for ; low != 0; low &= low - 1 {
-		prefetchRecord(t.A.Guess(b.refs[bits.TrailingZeros64(low)/8], 0))
+		prefetchFor(write, t.A.Guess(b.refs[bits.TrailingZeros64(low)/8], 0))
 	}
 	for ; high != 0; high &= high - 1 {
-		prefetchRecord(t.A.Guess(b.refs[8+bits.TrailingZeros64(high)/8], 0))
+		prefetchFor(write, t.A.Guess(b.refs[8+bits.TrailingZeros64(high)/8], 0))
 	}
+}
+
+func prefetchFor(write bool, record unsafe.Pointer) {
+	if write && record != nil {
+		PrefetchForWrite(record)
+		PrefetchForWrite(unsafe.Add(record, BucketBytes))
+	}
+	prefetchRecord(record)
 }

@@ -14,3 +14,9 @@ TEXT ·prefetchRecord(SB), NOSPLIT, $0-8
 	PRFM 128(R0), PLDL1KEEP
 	PRFM 192(R0), PLDL1KEEP
 	RET
+
+// func PrefetchForWrite(p unsafe.Pointer)
+TEXT ·PrefetchForWrite(SB), NOSPLIT, $0-8
+	MOVD p+0(FP), R0
+	PRFM (R0), PSTL1KEEP
+	RET

@@ -14,3 +14,8 @@ func prefetchBucket(p unsafe.Pointer)
 //
 //go:noescape
 func prefetchRecord(p unsafe.Pointer)
+
+// PrefetchForWrite takes the cache line at p from other cores. It never faults and never waits.
+//
+//go:noescape
+func PrefetchForWrite(p unsafe.Pointer)

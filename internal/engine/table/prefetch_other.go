@@ -7,3 +7,6 @@ import "unsafe"
 func prefetchBucket(unsafe.Pointer) {}
 
 func prefetchRecord(unsafe.Pointer) {}
+
+// PrefetchForWrite does nothing on this processor.
+func PrefetchForWrite(unsafe.Pointer) {}

@@ -51,12 +51,19 @@ type Table struct {
 }
 
 // Pos is the position of a record, valid until the table changes.
+//
+// It has four fields, so that the compiler keeps it in registers.
 type Pos struct {
 	Ref    arena.Ref // 0: there is none
-	bucket *bucket
-	arr    arena.Ref
-	index  uint32
 	place  uint8
+	bucket *bucket
+	chain
+}
+
+// chain names a bucket of an array with its overflow buckets.
+type chain struct {
+	arr   arena.Ref
+	index uint32
 }
 
 // bucketFor returns the array and the bucket that may hold a key with this hash. During a
@@ -83,13 +90,13 @@ func (t *Table) Find(hash uint64, key []byte) Pos {
 		for ; low != 0; low &= low - 1 {
 			i := bits.TrailingZeros64(low) / 8
 			if RecAt(t.A, b.refs[i]).KeyIs(key) {
-				return Pos{b.refs[i], b, arr, index, uint8(i)}
+				return Pos{b.refs[i], uint8(i), b, chain{arr, index}}
 			}
 		}
 		for ; high != 0; high &= high - 1 {
 			i := 8 + bits.TrailingZeros64(high)/8
 			if RecAt(t.A, b.refs[i]).KeyIs(key) {
-				return Pos{b.refs[i], b, arr, index, uint8(i)}
+				return Pos{b.refs[i], uint8(i), b, chain{arr, index}}
 			}
 		}
 		if b.next == 0 {
@@ -109,7 +116,7 @@ func (t *Table) FindPart(hash50 uint64, accept func(Rec) bool) Pos {
 	for b := bucketAt(t.A, arr, index); ; b = overflow(t.A, b.next) {
 		for i := range b.len() {
 			if b.tags[i] == tag && accept(RecAt(t.A, b.refs[i])) {
-				return Pos{b.refs[i], b, arr, index, uint8(i)}
+				return Pos{b.refs[i], uint8(i), b, chain{arr, index}}
 			}
 		}
 		if b.next == 0 {
@@ -162,7 +169,7 @@ func (t *Table) Insert(hash uint64, ref arena.Ref) (Pos, error) {
 	}
 	b.tags[n], b.refs[n] = tagOf(hash), ref
 	t.H.count.Store(t.H.count.Load() + 1)
-	return Pos{ref, b, arr, index, uint8(n)}, nil
+	return Pos{ref, uint8(n), b, chain{arr, index}}, nil
 }
 
 // Delete removes the record at p from the table. The caller frees it. The last record of

@@ -132,7 +132,7 @@ func (t *Table) posAt(x *[2]Array, index uint64, n int) Pos {
 	for b := bucketAt(t.A, arr.Ref, uint32(index)); ; b = overflow(t.A, b.next) {
 		have := b.len()
 		if n < have {
-			return Pos{b.refs[n], b, arr.Ref, uint32(index), uint8(n)}
+			return Pos{b.refs[n], uint8(n), b, chain{arr.Ref, uint32(index)}}
 		}
 		n -= have
 		if b.next == 0 {
