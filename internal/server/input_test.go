@@ -1,6 +1,12 @@
 package server
 
-import "testing"
+import (
+	"bytes"
+	"slices"
+	"testing"
+
+	"github.com/redwingdb/redwing/internal/command"
+)
 
 // TestInputOfManyArguments checks that the bytes of a request with many short arguments are moved a
 // bounded number of times.
@@ -29,5 +35,19 @@ func TestFullReadGrowsTheBuffer(t *testing.T) {
 		if room := len(in.space(0, false)); room != usualRead-incomplete || in.w-in.r != incomplete {
 			t.Errorf("room for %d bytes after %d of %d unread ones", room, in.w-in.r, incomplete)
 		}
+	}
+}
+
+func TestPipelineOfLongRequestsAllocatesNothing(t *testing.T) {
+	ok := command.Spec{Name: "many", Arity: -1, Shards: command.ShardsNone, Run: func(c *command.Ctx) error { c.Out.OK(); return nil }}
+	c := newHarness(t, nil, ok).client()
+	requests := bytes.Repeat(encode(slices.Repeat([]string{"many"}, 200)...), pipelineMax)
+	run := func() {
+		c.s.Feed(requests)
+		c.s.Sent(len(c.s.Sendable()))
+	}
+	run()
+	if n := testing.AllocsPerRun(100, run); n != 0 {
+		t.Errorf("%v allocations", n)
 	}
 }

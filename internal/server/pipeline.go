@@ -15,7 +15,8 @@ const (
 	pipelineMax = engine.PrefetchMax
 	// prefetchMin is the number of requests from which fetching their keys pays.
 	prefetchMin = 4
-	// keepArgs bounds the arguments whose memory is kept between rounds.
+	// keepArgs bounds the arguments whose memory is kept between rounds. Parsing stops well below it, so
+	// that a pipeline of long requests allocates nothing either.
 	keepArgs = 1024
 )
 
@@ -78,7 +79,7 @@ func (s *Session) parse() (more bool) {
 	if !s.client.authenticated {
 		limit = 1 // the next request may have other limits
 	}
-	for at := s.in.r; a.n < limit; {
+	for at := s.in.r; a.n < limit && len(a.args) < keepArgs/4; {
 		from := len(a.args)
 		args, n, err := s.in.parser.AppendNext(a.args, s.in.buf[at:s.in.w])
 		if err != nil {
