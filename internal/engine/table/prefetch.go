@@ -37,10 +37,14 @@ func (t *Table) PrefetchRecords(hash uint64, write bool) {
 	}
 }
 
+// prefetchFor fetches no line in both ways: that takes away what fetching it for a write gains.
 func prefetchFor(write bool, record unsafe.Pointer) {
 	if write && record != nil {
 		PrefetchForWrite(record)
 		PrefetchForWrite(unsafe.Add(record, BucketBytes))
+		prefetchBucket(unsafe.Add(record, 2*BucketBytes))
+		prefetchBucket(unsafe.Add(record, 3*BucketBytes))
+		return
 	}
 	prefetchRecord(record)
 }
