@@ -3,8 +3,9 @@ package main
 import (
 	"fmt"
 
-	"github.com/redwingdb/redwing/internal/clusterctl"
 	"github.com/spf13/cobra"
+
+	"github.com/redwingdb/redwing/internal/clusterctl"
 )
 
 func newAssemble(g *global) *cobra.Command {
@@ -18,7 +19,8 @@ a primary, which gets its share of the slots. It never asks, and runs until it
 is interrupted. --once ends when nothing is left to do.
 
 Nodes are looked for at all ports of a range and at all addresses of a name.
-Nodes that are gone for good must be removed by hand: clusterctl remove-node.`,
+Nodes that are gone for good must be removed by hand: clusterctl remove-node.
+A removed node is not added again until it, or this command, is restarted.`,
 		Example: `  clusterctl assemble --nodes 6 --replicas 1 127.0.0.1:7000-7099
   clusterctl assemble --nodes 6 --replicas 1 redwing.default.svc:6379`,
 		Args: cobra.MinimumNArgs(1),

@@ -48,9 +48,9 @@ func Assemble(ctx context.Context, c *Conns, o AssembleOptions, pr Progress, say
 	if err := o.Validate(); err != nil {
 		return err
 	}
-	last := ""
+	a, last := newAssembler(o), ""
 	for ctx.Err() == nil {
-		plan, state, err := o.next(ctx, c)
+		plan, state, err := a.next(ctx, c)
 		if err == nil && plan != nil {
 			say(plan.Title)
 			if err = plan.Apply(ctx, c, pr); err == nil {
@@ -74,14 +74,31 @@ func Assemble(ctx context.Context, c *Conns, o AssembleOptions, pr Progress, say
 	return nil
 }
 
+// assembler remembers enough not to undo what remove-node does.
+type assembler struct {
+	AssembleOptions
+	// runs has the run ids of processes that were seen as members, by address. One that is no member any more
+	// has been removed. It is added again only after a restart.
+	runs map[string]string
+	// filled has the ids of nodes that were seen with slots. They have given them away on purpose.
+	filled map[string]bool
+}
+
+func newAssembler(o AssembleOptions) *assembler {
+	return &assembler{o, map[string]string{}, map[string]bool{}}
+}
+
 // next returns the next thing to do. If there is none, state says why.
-func (o *AssembleOptions) next(ctx context.Context, c *Conns) (plan *Plan, state string, err error) {
-	addrs := expandPlaces(ctx, o.Places)
-	states := make([]*State, len(addrs))
+func (a *assembler) next(ctx context.Context, c *Conns) (plan *Plan, state string, err error) {
+	addrs := expandPlaces(ctx, a.Places)
+	states, runs := make([]*State, len(addrs)), make([]string, len(addrs))
 	each(len(addrs), func(i int) {
 		ctx, cancel := context.WithTimeout(ctx, overviewTimeout)
 		defer cancel()
-		states[i], _ = c.State(ctx, addrs[i]) // there may be no node
+		if info, err := c.Fields(ctx, addrs[i], "INFO", "server"); err == nil { // else there is no node
+			runs[i] = info["run_id"]
+			states[i], _ = c.State(ctx, addrs[i]) // the next look may tell
+		}
 	})
 	var fresh, formed []string
 	member := ""
@@ -90,20 +107,26 @@ func (o *AssembleOptions) next(ctx context.Context, c *Conns) (plan *Plan, state
 		case st == nil:
 			continue
 		case !st.formed():
-			fresh = append(fresh, addrs[i])
+			if run, was := a.runs[addrs[i]]; !was || run != runs[i] {
+				fresh = append(fresh, addrs[i])
+			}
 			continue
 		}
 		formed = append(formed, addrs[i])
+		a.runs[addrs[i]] = runs[i]
+		if !st.Node(st.Self).Slots.Empty() {
+			a.filled[st.Self] = true
+		}
 		if covered := st.Covered(); member == "" && covered.Len() == slots.Count {
 			member = addrs[i]
 		}
 	}
 	answering := append(formed, fresh...)
 	if member == "" {
-		if len(answering) < o.Nodes {
-			return nil, fmt.Sprintf(waiting+"%d of %d answer", len(answering), o.Nodes), nil
+		if len(answering) < a.Nodes {
+			return nil, fmt.Sprintf(waiting+"%d of %d answer", len(answering), a.Nodes), nil
 		}
-		plan, err = PlanCreate(ctx, c, answering[:o.Nodes], o.Replicas)
+		plan, err = PlanCreate(ctx, c, answering[:a.Nodes], a.Replicas)
 		return plan, "", err
 	}
 	if len(fresh) > 0 {
@@ -111,29 +134,29 @@ func (o *AssembleOptions) next(ctx context.Context, c *Conns) (plan *Plan, state
 		if err != nil {
 			return nil, "", err
 		}
-		plan, err = PlanAddNode(ctx, c, member, fresh[0], o.bereft(st))
+		plan, err = PlanAddNode(ctx, c, member, fresh[0], a.bereft(st))
 		return plan, "", err
 	}
-	return o.fill(ctx, c, member)
+	return a.fill(ctx, c, member)
 }
 
 // bereft returns a primary that has too few replicas, or "".
-func (o *AssembleOptions) bereft(st *State) string {
+func (a *assembler) bereft(st *State) string {
 	for _, p := range st.Primaries() {
-		if !p.Failed() && len(st.ReplicasOf(p.ID)) < o.Replicas {
+		if !p.Failed() && len(st.ReplicasOf(p.ID)) < a.Replicas {
 			return p.ID
 		}
 	}
 	return ""
 }
 
-// fill gives slots to primaries without any.
-func (o *AssembleOptions) fill(ctx context.Context, c *Conns, member string) (plan *Plan, state string, err error) {
+// fill gives slots to primaries that never had any.
+func (a *assembler) fill(ctx context.Context, c *Conns, member string) (plan *Plan, state string, err error) {
 	st, err := c.State(ctx, member)
 	if err != nil {
 		return nil, "", err
 	}
-	if slices.ContainsFunc(st.Primaries(), func(p *Node) bool { return p.Slots.Empty() && !p.Failed() }) {
+	if slices.ContainsFunc(st.Primaries(), func(p *Node) bool { return p.Slots.Empty() && !p.Failed() && !a.filled[p.ID] }) {
 		plan, err = PlanRebalance(ctx, c, member, RebalanceOptions{UseEmpty: true, Threshold: 2})
 		if err != nil || !plan.Empty() {
 			return plan, "", err

@@ -11,7 +11,7 @@ import (
 // TestAssemble follows a cluster from its first node to one that grows.
 func TestAssemble(t *testing.T) {
 	w, c := fakecluster.New(t, 1), dial(t)
-	o := AssembleOptions{Nodes: 2, Replicas: 1}
+	o := newAssembler(AssembleOptions{Nodes: 2, Replicas: 1})
 	next := func(title, state string) {
 		t.Helper()
 		o.Places = w.Addrs()
@@ -35,6 +35,8 @@ func TestAssemble(t *testing.T) {
 	next("add ", "") // as its replica
 	next("rebalance", "")
 	next("", "the cluster has 4 nodes")
+	w.Node(3).Leave()
+	next("", "the cluster has 3 nodes") // a node that was removed stays out
 }
 
 func TestPlaces(t *testing.T) {
