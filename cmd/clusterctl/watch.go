@@ -1,6 +1,7 @@
 package main
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -8,8 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redwingdb/redwing/internal/clusterctl"
 	"github.com/spf13/cobra"
+
+	"github.com/redwingdb/redwing/internal/clusterctl"
 )
 
 // colours reports whether the output may have colours (https://no-color.org).
@@ -59,7 +61,7 @@ result is one line.`,
 // showLoad prints a result. On a terminal it takes the place of the last one.
 func (g *global) showLoad(l *clusterctl.ClusterLoad, once bool) error {
 	if g.json() {
-		return clusterctl.PrintJSON(g.t.out, l)
+		return json.NewEncoder(g.t.out).Encode(l)
 	}
 	var text strings.Builder
 	if err := clusterctl.PrintLoad(&text, l, g.t.colours()); err != nil {
