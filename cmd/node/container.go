@@ -177,9 +177,9 @@ func checkHealth() error {
 	var c net.Conn
 	switch port, secure := cfg.Port.Get(), cfg.TLS.Port.Get(); {
 	case port != 0:
-		c, err = dialOwn(ctx, "tcp", port)
+		c, err = dialOwn(ctx, cfg.Bind.Get(), port)
 	case secure != 0:
-		if c, err = dialOwn(ctx, "tcp", secure); err == nil {
+		if c, err = dialOwn(ctx, cfg.Bind.Get(), secure); err == nil {
 			c = tls.Client(c, &tls.Config{InsecureSkipVerify: true}) // it is this container
 			var refused tls.AlertError
 			if err := c.(*tls.Conn).HandshakeContext(ctx); err != nil && !errors.As(err, &refused) {
@@ -204,8 +204,16 @@ func checkHealth() error {
 	return err
 }
 
-func dialOwn(ctx context.Context, network string, port int64) (net.Conn, error) {
-	return (&net.Dialer{}).DialContext(ctx, network, net.JoinHostPort("localhost", strconv.FormatInt(port, 10)))
+// dialOwn connects to the first address of a bind directive that answers.
+func dialOwn(ctx context.Context, bind []string, port int64) (c net.Conn, err error) {
+	err = errors.New("the server is bound to no address")
+	for _, addr := range bind {
+		host := strings.Trim(addr, "-*") // "" and "::" are this machine
+		if c, err = (&net.Dialer{}).DialContext(ctx, "tcp", net.JoinHostPort(host, strconv.FormatInt(port, 10))); err == nil {
+			break
+		}
+	}
+	return c, err
 }
 
 // runningConfig reads the arguments of the server in this container. It is process 1, or a child of an

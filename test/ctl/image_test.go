@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
 	"github.com/redwingdb/redwing/test/realnode"
 )
 
@@ -78,13 +79,16 @@ func TestImage(t *testing.T) {
 	if got := program(t, nil, "docker", "exec", second, "redis-cli", "get", "greeting"); got != "hello" {
 		t.Errorf("got %q", got)
 	}
-	if got := program(t, nil, "docker", "top", second, "-o", "uid"); !strings.Contains(got, "999") {
+	if got := program(t, nil, "docker", "top", second, "-o", "pid,uid"); !strings.HasSuffix(got, " 999") {
 		t.Errorf("the server runs as user %q", got)
 	}
+	bound := program(t, nil, "docker", "run", "-d", name, "--bind", "127.0.0.2")
+	t.Cleanup(func() { program(t, nil, "docker", "rm", "-f", "-v", bound) })
+	realnode.Eventually(t, time.Minute, func() error { return exec.Command("docker", "exec", bound, "docker-healthcheck").Run() })
 }
 
 // TestCompose lets the compose file create a cluster, kills a primary, takes the containers down and up
-// again, and adds two nodes.
+// again, adds two nodes, and removes them.
 func TestCompose(t *testing.T) {
 	if _, err := exec.LookPath("docker-compose"); err != nil {
 		t.Skip("no docker-compose here")
@@ -117,11 +121,39 @@ func TestCompose(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	program(t, nil, "docker", "kill", compose("ps", "-q", "node")[:12]) // a replica has taken over, or the node was one
-	realnode.Eventually(t, time.Minute, func() error { return client.Set(t.Context(), "0", 0, 0).Err() })
+	// containerOf returns the container of node i.
+	containerOf := func(i int) string {
+		t.Helper()
+		for id := range strings.FieldsSeq(program(t, nil, "docker", "ps", "-q", "--filter", "label=com.docker.compose.project="+name)) {
+			if strings.Contains(program(t, nil, "docker", "top", id), fmt.Sprintf("--port %d", port+i)) {
+				return id
+			}
+		}
+		t.Fatalf("no container has port %d", port+i)
+		return ""
+	}
+	program(t, nil, "docker", "kill", containerOf(2))
+	realnode.Eventually(t, time.Minute, func() error {
+		if r := ctl("-a", addr(0), "events"); !strings.Contains(r.out, "took over from "+addr(2)) {
+			return fmt.Errorf("no failover: %s", r)
+		}
+		return nil
+	})
 	compose("down")
 	compose("up", "-d", "--scale", "node=8")
 	healthy(8)
+	realnode.Eventually(t, time.Minute, func() error {
+		if log := compose("logs", "cluster"); !strings.Contains(log, "the cluster has 8 nodes") {
+			return fmt.Errorf("the new primary has no slots yet: %s", log)
+		}
+		return nil
+	})
+	for _, i := range []int{7, 6} {
+		ctl("-a", addr(0), "remove-node", addr(i), "--yes").want(t, 0)
+	}
+	compose("down")
+	compose("up", "-d")
+	healthy(6)
 	for i := range 100 {
 		if got, err := client.Get(t.Context(), strconv.Itoa(i)).Int(); err != nil || got != i {
 			t.Fatalf("key %d: %d, %v", i, got, err)
