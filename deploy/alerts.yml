@@ -1,9 +1,10 @@
 # Alerts for Redwing. "page" needs somebody at once, "ticket" on the next working day.
+# All nodes report the events of their cluster. With one job per cluster, each event raises one alert.
 groups:
   - name: redwing
     rules:
       - alert: RedwingSlotsNotServed
-        expr: max(redis_cluster_slots_fail) > 0
+        expr: max by (job) (redis_cluster_slots_fail) > 0
         for: 10s
         labels: {severity: page}
         annotations:
@@ -17,7 +18,7 @@ groups:
           summary: "{{ $labels.instance }} reaches no majority of the voters"
           action: "Look at the network and at the other voters."
       - alert: RedwingDataLost
-        expr: increase(redwing_data_losses_total[10m]) > 0
+        expr: max by (job) (increase(redwing_data_losses_total[10m])) > 0
         labels: {severity: page}
         annotations:
           summary: "A shard has lost its data"
@@ -30,7 +31,7 @@ groups:
           summary: "{{ $labels.instance }} does not answer"
           action: "Start the node again. A replica has taken over its slots if it had one."
       - alert: RedwingFailover
-        expr: increase(redwing_failovers_total[10m]) > 0
+        expr: max by (job) (increase(redwing_failovers_total[10m])) > 0
         labels: {severity: ticket}
         annotations:
           summary: "A primary has failed, and a replica has taken over"

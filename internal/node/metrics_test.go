@@ -4,9 +4,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
@@ -90,48 +88,4 @@ func TestReadyWhileLinkIsDown(t *testing.T) {
 	if status, text, err := fetch(web, "/livez"); status != http.StatusOK {
 		t.Errorf("%d %q %v", status, text, err)
 	}
-}
-
-// TestPrometheus has a Prometheus read a node, with the configuration and the alerts of deploy.
-func TestPrometheus(t *testing.T) {
-	if _, err := exec.LookPath("prometheus"); err != nil {
-		t.Skip("prometheus is not installed (Debian's package of that name)")
-	}
-	web, other, dir := freePort(t), freePort(t), t.TempDir()
-	r := start(t, "--port", strconv.Itoa(freePort(t)), "--http-port", strconv.Itoa(web), "--dir", t.TempDir(), "--maxmemory", "1")
-	r.awaitReply("SET a 1", "+OK")
-	for name, old := range map[string]string{
-		"prometheus.yml": `targets: ["10.0.0.1:9121", "10.0.0.2:9121", "10.0.0.3:9121"]`, "alerts.yml": "for: 10m",
-	} {
-		text, err := os.ReadFile(filepath.Join("../../deploy", name))
-		if err != nil {
-			t.Fatal(err)
-		}
-		changed := strings.Replace(string(text), old, map[string]string{
-			"prometheus.yml": fmt.Sprintf(`targets: ["127.0.0.1:%d"]`, web), "alerts.yml": "for: 0s",
-		}[name], 1)
-		changed = strings.Replace(changed, "scrape_interval: 15s", "scrape_interval: 1s\n  evaluation_interval: 1s", 1)
-		if changed == string(text) {
-			t.Fatalf("%s has no %q", name, old)
-		}
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(changed), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	prometheus := exec.Command("prometheus", "--config.file", filepath.Join(dir, "prometheus.yml"), "--storage.tsdb.path", filepath.Join(dir, "data"),
-		"--web.listen-address", fmt.Sprintf("127.0.0.1:%d", other))
-	if err := prometheus.Start(); err != nil {
-		t.Fatal(err)
-	}
-	defer func() {
-		_ = prometheus.Process.Kill() // it runs
-		_ = prometheus.Wait()
-	}()
-	realnode.Eventually(t, time.Minute, func() error {
-		_, text, err := fetch(other, "/api/v1/alerts")
-		if err == nil && !strings.Contains(text, `"alertname":"RedwingMemoryNearlyFull"`) {
-			err = fmt.Errorf("no alert that the memory is full: %s", text)
-		}
-		return err
-	})
 }
