@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -18,6 +19,17 @@ type Command struct {
 	P50  int64 `json:"p50_usec"`
 	P99  int64 `json:"p99_usec"`
 	P999 int64 `json:"p999_usec"`
+	// Monitoring is set for commands that look at the server, as this page does many times a second.
+	Monitoring bool `json:"monitoring"`
+}
+
+// monitors reports whether a command, named as in LATENCY HISTOGRAM, is one of those that the page sends.
+func monitors(name string) bool {
+	switch container, _, _ := strings.Cut(name, "|"); container {
+	case "client", "cluster", "config", "hello", "hotkeys", "info", "latency", "memory", "slowlog", "type":
+		return true
+	}
+	return false
 }
 
 // calls are the calls of one command, and how many of them took up to a number of microseconds, by ranges.
@@ -43,6 +55,9 @@ func (r *commandRates) next(at time.Time, now map[string]map[string]calls) []Com
 				sums[name] = sum
 			}
 			totals[name] += c.count
+			if r.before != nil && r.before[node] == nil {
+				continue // it did not answer the last time, so the age of its calls is unknown
+			}
 			old := r.before[node][name]
 			if old.count > c.count { // it has started again
 				old = calls{}
@@ -56,7 +71,7 @@ func (r *commandRates) next(at time.Time, now map[string]map[string]calls) []Com
 	seconds := at.Sub(r.at).Seconds()
 	out := make([]Command, 0, len(sums))
 	for name, sum := range sums {
-		c := Command{Name: name, Calls: totals[name], P50: sum.percentile(0.5), P99: sum.percentile(0.99), P999: sum.percentile(0.999)}
+		c := Command{Name: name, Monitoring: monitors(name), Calls: totals[name], P50: sum.percentile(0.5), P99: sum.percentile(0.99), P999: sum.percentile(0.999)}
 		if r.before != nil {
 			c.PerSecond = float64(sum.count) / seconds
 		}

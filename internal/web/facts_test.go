@@ -27,11 +27,13 @@ func TestCommandRates(t *testing.T) {
 	})
 	got := r.next(at.Add(2*time.Second), map[string]map[string]calls{
 		"a": node(histogram(300, int64(1), int64(50), int64(2), int64(290), int64(1024), int64(300)), histogram(10, int64(8), int64(10))),
-		"b": node(histogram(20, int64(1), int64(20)), histogram(0)), // it has started again
+		"b": node(histogram(20, int64(1), int64(20)), histogram(0)),                   // it has started again
+		"c": parseHistograms([]any{"memory|usage", histogram(5, int64(1), int64(5))}), // it did not answer before
 	})
 	want := []Command{
 		{Name: "get", Calls: 320, PerSecond: 110, P50: 2, P99: 1024, P999: 1024},
 		{Name: "set", Calls: 10},
+		{Name: "memory|usage", Calls: 5, Monitoring: true},
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got  %+v\nwant %+v", got, want)

@@ -147,6 +147,7 @@ func TestPage(t *testing.T) {
 	b.reads("#health", "needs attention") // the dead node does not answer
 	nodes[1].Start()
 	b.reads("#health", "healthy")
+	b.await("/^get[1-9]/.test(document.querySelector('#commands tbody tr')?.textContent)") // not the page's own commands
 	b.picture("page.png", 1240, 1240)
 
 	b.keys("#find", "session:1\r")

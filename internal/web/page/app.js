@@ -76,6 +76,7 @@ async function start() {
   slotmap.start(warn);
   $('#measure').addEventListener('click', measure);
   $('#failovers').addEventListener('change', () => cluster.events(now.events, $('#failovers').checked));
+  $('#monitoring').addEventListener('change', () => refresh());
   const panel = (id, period, path, draw) => poll($(id), () => period, async () => draw(await get(path)), failed);
   const all = [
     panel('#commands', 3000, 'commands', (list) => { now.calls = lists.commands(list); }),

@@ -4,7 +4,8 @@ import { bytes, count, moment, rate, short, usec } from './format.js';
 
 const history = []; // calls a second of all commands, oldest first
 
-export function commands(list) {
+export function commands(all) {
+  const list = all.filter((c) => !c.monitoring || $('#monitoring').checked);
   const total = list.reduce((sum, c) => sum + c.calls_per_second, 0);
   history.push(total);
   if (history.length > 150) history.shift();
