@@ -11,7 +11,7 @@ export GOFLAGS += -trimpath
 # The tests of whole nodes run after the others and one package at a time: times count there, and
 # two of them at once starve each other on a machine with two processors. They build the programs
 # that they run, which the cache of go test does not know: hence -count=1.
-WHOLE     := ./test/cluster ./test/ctl ./test/hostile ./test/memory ./test/replicas ./test/web
+WHOLE     := ./test/cluster ./test/ctl ./test/docs ./test/hostile ./test/memory ./test/replicas ./test/web
 UNITS     = $$($(GO) list $(PACKAGES) | grep -vFx "$$($(GO) list $(WHOLE))")
 
 .DEFAULT_GOAL := build

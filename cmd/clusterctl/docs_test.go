@@ -8,28 +8,22 @@ import (
 	"testing"
 
 	"github.com/redwingdb/redwing/internal/config"
+	"github.com/redwingdb/redwing/test/docs/page"
 )
 
 // TestCommandsInDocs checks the command lines of README and docs: clusterctl must accept their commands,
-// flags and number of arguments, the server their directives, and make must have their targets.
+// flags and number of arguments, the server their directives, and make must have their targets. It is quick
+// and needs no rights; test/docs runs them.
 func TestCommandsInDocs(t *testing.T) {
-	pages, err := filepath.Glob("../../docs/*.md")
-	if err != nil {
-		t.Fatal(err)
-	}
 	makefile, err := os.ReadFile("../../Makefile")
 	if err != nil {
 		t.Fatal(err)
 	}
 	checked := 0
-	for _, page := range append(pages, "../../README.md") {
-		text, err := os.ReadFile(page)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, line := range commandsIn(string(text)) {
+	for _, p := range page.All(t, "../..") {
+		for _, line := range p.Commands {
 			words, err := config.SplitWords(line)
-			if err != nil || len(words) == 0 {
+			if err != nil || len(words) == 0 || strings.ContainsAny(line, "|;&") || strings.Contains(line, "...") {
 				continue // a part of a shell command
 			}
 			switch filepath.Base(words[0]) {
@@ -40,7 +34,7 @@ func TestCommandsInDocs(t *testing.T) {
 			case "make":
 				for _, target := range words[1:] {
 					if !strings.Contains(target, "=") && !regexp.MustCompile(`(?m)^`+target+`:`).Match(makefile) {
-						t.Errorf("%s: make has no target %s", filepath.Base(page), target)
+						t.Errorf("%s: make has no target %s", p.Name, target)
 					}
 				}
 			default:
@@ -48,28 +42,13 @@ func TestCommandsInDocs(t *testing.T) {
 			}
 			checked++
 			if err != nil {
-				t.Errorf("%s: %s\n%v", filepath.Base(page), line, err)
+				t.Errorf("%s: %s\n%v", p.Name, line, err)
 			}
 		}
 	}
 	if checked < 50 {
 		t.Errorf("found only %d commands", checked)
 	}
-}
-
-// commandsIn returns the lines of code blocks for a shell, without prompts, comments and output.
-func commandsIn(page string) (lines []string) {
-	for _, block := range regexp.MustCompile("(?ms)^ *```(sh)?\n(.*?)^ *```").FindAllStringSubmatch(page, -1) {
-		text := strings.ReplaceAll(block[2], "\\\n", " ")
-		for line := range strings.Lines(text) {
-			line, _, _ = strings.Cut(strings.TrimSpace(line), " #")
-			typed, prompt := strings.CutPrefix(line, "$ ")
-			if (prompt || block[1] == "sh") && !strings.ContainsAny(typed, "|;&") && !strings.Contains(typed, "...") {
-				lines = append(lines, strings.TrimSpace(typed))
-			}
-		}
-	}
-	return lines
 }
 
 // acceptsLine returns an error if clusterctl would refuse the line before it asks a node.
