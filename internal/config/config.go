@@ -184,8 +184,10 @@ func New() *Config {
 		for _, d := range s.directives {
 			d.section = s.title
 			c.table = append(c.table, d)
-			c.byName[d.name] = d
-			for _, name := range []string{d.alias, d.old} {
+			for _, name := range []string{d.name, d.alias, d.old} {
+				if c.byName[name] != nil {
+					panic("config: two directives are called " + name) // a mistake in the table, which every test finds
+				}
 				if name != "" {
 					c.byName[name] = d
 				}

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -33,6 +34,19 @@ func TestLogFormats(t *testing.T) {
 		var line map[string]string
 		if format == "json" && (json.Unmarshal(text, &line) != nil || line["msg"] != "replica promoted" || line["node_addr"] != "10.0.0.1:7000" || line["level"] != "INFO" || line["time"] == "" || line["part"] != "failover") {
 			t.Errorf("%s", text)
+		}
+	}
+}
+
+func TestLogFormatDirective(t *testing.T) {
+	for format, isJSON := range map[string]bool{"json": true, "text": false, "legacy": false} {
+		path := filepath.Join(t.TempDir(), "log")
+		r := start(t, "--port", strconv.Itoa(freePort(t)), "--dir", t.TempDir(), "--logfile", path, "--log-format", format)
+		r.awaitReply("PING", "+PONG")
+		r.end()
+		text, err := os.ReadFile(path)
+		if first, _, _ := strings.Cut(string(text), "\n"); first == "" || json.Valid([]byte(first)) != isJSON {
+			t.Errorf("%s: %q, %v", format, first, err)
 		}
 	}
 }
