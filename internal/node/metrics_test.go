@@ -39,6 +39,7 @@ func seriesIn(text string) map[string]bool {
 func TestMetrics(t *testing.T) {
 	port, web := freePort(t), freePort(t)
 	r := start(t, "--port", strconv.Itoa(port), "--http-port", strconv.Itoa(web), "--dir", t.TempDir())
+	defer r.end()
 	r.awaitReply("SET a 1", "+OK")
 	for _, path := range []string{"/livez", "/readyz"} {
 		if status, text, err := fetch(web, path); status != http.StatusOK || !strings.HasPrefix(text, "ok ") {
@@ -81,11 +82,23 @@ func TestReadyWhileLinkIsDown(t *testing.T) {
 	web, nobody := freePort(t), freePort(t)
 	r := start(t, "--port", strconv.Itoa(freePort(t)), "--http-port", strconv.Itoa(web), "--dir", t.TempDir(),
 		"--replicaof", "127.0.0.1", strconv.Itoa(nobody))
+	defer r.end()
 	r.awaitReply("PING", "+PONG")
 	if status, text, err := fetch(web, "/readyz"); status != http.StatusServiceUnavailable || !strings.Contains(text, "failed replication: ") {
 		t.Errorf("%d %q %v", status, text, err)
 	}
 	if status, text, err := fetch(web, "/livez"); status != http.StatusOK {
+		t.Errorf("%d %q %v", status, text, err)
+	}
+}
+
+// TestNewNodeSaysWhyItIsNotReady checks the reason of a cluster node that serves no keys yet.
+func TestNewNodeSaysWhyItIsNotReady(t *testing.T) {
+	port := realnode.FreePorts(t, 2)
+	r := start(t, "--port", strconv.Itoa(port), "--http-port", strconv.Itoa(port+1), "--dir", t.TempDir(), "--cluster-enabled", "yes")
+	defer r.end()
+	r.awaitReply("PING", "+PONG")
+	if status, text, err := fetch(port+1, "/readyz"); status != http.StatusServiceUnavailable || !strings.Contains(text, "in no cluster yet") {
 		t.Errorf("%d %q %v", status, text, err)
 	}
 }

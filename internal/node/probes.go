@@ -91,8 +91,8 @@ func (n *Node) readyChecks(context.Context) []check {
 		return checks
 	}
 	switch {
-	case n.cluster.View().ShardOf(n.cluster.Self()) == nil:
-		return append(checks, check{"cluster", true, "the node is in no cluster yet"})
+	case !n.cluster.View().Formed():
+		return append(checks, check{"cluster", false, "the node is in no cluster yet"})
 	case !n.cluster.HasQuorum():
 		return append(checks, check{"cluster", false, "no majority of the voters answers"})
 	}
