@@ -3,11 +3,13 @@ package failover
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
+	"go.uber.org/zap/zapcore"
 
 	"github.com/redwingdb/redwing/internal/clock"
 	"github.com/redwingdb/redwing/internal/quiet"
@@ -357,10 +359,12 @@ func (d *Driver) logEvent(e Event) {
 	if e.Kind == EventNoCopy {
 		level = zap.ErrorLevel // no node serves the shard
 	}
-	d.log.Log(level, "failover event", zap.String("kind", string(e.Kind)), zap.String("shard", string(e.Shard)),
-		zap.Uint64("term", e.Term), zap.String("node", string(e.To)), zap.String("text", e.Text),
+	fields := []zap.Field{zap.String("kind", string(e.Kind)), zap.String("shard", string(e.Shard)), zap.Uint64("term", e.Term),
+		zap.String("node", string(e.To)), zap.String("from", string(e.From)), zap.String("text", e.Text),
 		zap.Int64("confirmed_ms", millis(e.Phases.Confirmed)), zap.Int64("lease_over_ms", millis(e.Phases.LeaseExpired)),
-		zap.Int64("committed_ms", millis(e.Phases.Committed)), zap.Int64("serving_ms", millis(e.Phases.Serving)))
+		zap.Int64("promoted_ms", millis(e.Phases.Committed)), zap.Int64("serving_ms", millis(e.Phases.Serving))}
+	absent := func(f zap.Field) bool { return f.Integer < 0 || f.Type == zapcore.StringType && f.String == "" }
+	d.log.Log(level, "failover event", slices.DeleteFunc(fields, absent)...)
 	if d.o.OnEvent != nil {
 		d.o.OnEvent(e)
 	}

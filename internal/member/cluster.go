@@ -101,6 +101,7 @@ type Cluster struct {
 	keyCount    keyCount
 	primaryTerm atomic.Uint64 // term whose data this run has taken over as primary; 0: none
 	quorumAt    atomic.Int64  // clock.Mono when quorumNow was last true
+	quorumLost  bool          // noteQuorum has logged it; only Cron uses it
 	cutOff      bool          // tellCaches has told the clients; only Cron uses it
 	handingOver atomic.Bool   // writes are held for a graceful failover
 	epoch       atomic.Uint64 // set by SET-CONFIG-EPOCH

@@ -61,10 +61,18 @@ func (c *Cluster) HasQuorum() bool {
 	return c.quorumNow() || at != 0 && c.serving.Load() && clock.Mono()-at < int64(failoverPatience)
 }
 
-// noteQuorum keeps the time for HasQuorum. It is called ten times a second.
+// noteQuorum keeps the time for HasQuorum, and logs when that changes. It is called ten times a second.
 func (c *Cluster) noteQuorum() {
-	if c.quorumNow() {
+	switch at := c.quorumAt.Load(); {
+	case c.quorumNow():
 		c.quorumAt.Store(clock.Mono())
+		if c.quorumLost {
+			c.quorumLost = false
+			c.log.Info("a majority of the voters answers again")
+		}
+	case !c.quorumLost && at != 0 && c.consensus.View().Formed() && clock.Mono()-at >= int64(failoverPatience):
+		c.quorumLost = true
+		c.log.Warn("no majority of the voters answers: this node serves no keys")
 	}
 }
 
