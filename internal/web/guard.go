@@ -88,6 +88,7 @@ func (s *Server) basicUser(r *http.Request) *acl.User {
 	}
 	account := s.o.Users.Authenticate([]byte(name), []byte(password))
 	if account == nil || name == acl.ReplicaUser {
+		logDenied(s.o.Users, r, name)
 		return nil
 	}
 	return account.User()

@@ -116,6 +116,9 @@ func TestMonitorsLogIn(t *testing.T) {
 		if got := ask(s, elsewhere, public, r).StatusCode; got != c.want {
 			t.Errorf("%+v: got %d", c, got)
 		}
+		if counted := s.o.Users.Log.Counts() != (acl.Counts{}); counted != (c.want == 401) {
+			t.Errorf("%+v: counted as a wrong password: %v", c, counted)
+		}
 	}
 }
 

@@ -120,7 +120,12 @@ func (p *Page) identify(r *http.Request) (identity, error) {
 func (p *Page) checkLogged(r *http.Request, user, password string) (identity, error) {
 	who, err := p.check(user, password)
 	if err != nil {
-		p.o.Users.Log.Add(acl.Event{Reason: acl.DeniedLogin, Context: "toplevel", Object: "HTTP", User: user}, "addr="+r.RemoteAddr, time.Now())
+		logDenied(p.o.Users, r, user)
 	}
 	return who, err
+}
+
+// logDenied notes a wrong password in ACL LOG.
+func logDenied(users *acl.Users, r *http.Request, user string) {
+	users.Log.Add(acl.Event{Reason: acl.DeniedLogin, Context: "toplevel", Object: "HTTP", User: user}, "addr="+r.RemoteAddr, time.Now())
 }
