@@ -249,7 +249,7 @@ func checkCertificates(e *Examination, all []*patient) {
 }
 
 func checkLag(e *Examination, all []*patient) {
-	e.eachBad("lag", all, "every replica follows closely", func(p *patient) {
+	e.eachBad("lag", all, "no replica that answers is far behind", func(p *patient) {
 		i := slices.IndexFunc(all, func(q *patient) bool { return q.ID == p.Primary })
 		if i < 0 {
 			return
@@ -299,7 +299,7 @@ func checkVersions(e *Examination, all []*patient) {
 		e.add("versions", "warning", "", "differ (%s): finish the upgrade", strings.Join(versions, ", "))
 		return
 	}
-	e.add("versions", "ok", "", "all nodes run %s", strings.Join(versions, ""))
+	e.add("versions", "ok", "", "all nodes that answer run %s", strings.Join(versions, ""))
 }
 
 // PrintExamination writes a line for each diagnosis.
