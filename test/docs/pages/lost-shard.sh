@@ -20,6 +20,7 @@ run status; says 'slots of 10.0.0.3:7000 are not served'
 mkdir /restored
 cp -r /data/10.0.0.3:7000 /restored/redwing
 cp /restored/redwing/dump.rdb /backup/
+printf '%s\n' 'port 7000' 'cluster-enabled yes' 'bus-secret secret' 'protected-mode no' > /restored/redwing.conf
 serve /restored 10.0.0.9:7000
 keys 100
 run status; says 10.0.0.9:7000
@@ -46,5 +47,6 @@ healthy 10.0.0.1:7000 3
 
 crash 2 3
 eventually prints redwing_quorum:0 redis-cli -h 10.0.0.1 -p 7000 cluster info
+eventually grep "WARN.*no majority" /data/10.0.0.1:7000/log
 run recover
 eventually prints redwing_quorum:1 redis-cli -h 10.0.0.1 -p 7000 cluster info
