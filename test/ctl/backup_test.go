@@ -19,6 +19,7 @@ import (
 // A backup is read from the replicas, verified, and restored into a cluster of another size. A
 // damaged or incomplete backup is refused before anything is written.
 func TestBackupAndRestore(t *testing.T) {
+	t.Parallel()
 	d := newDev(t, 2, 1, 0)
 	d.up()
 	c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{d.addr(0)}, Protocol: 2, DisableIdentity: true})

@@ -21,6 +21,7 @@ import (
 )
 
 func TestImport(t *testing.T) {
+	t.Parallel()
 	d := newDev(t, 3, 0, 0)
 	d.up()
 	primaries := []string{d.addr(0), d.addr(1), d.addr(2)}

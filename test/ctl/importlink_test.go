@@ -173,6 +173,7 @@ func TestImportLinkBreaks(t *testing.T) {
 // A link that breaks during the snapshot starts over. With --merge, other keys of the cluster are
 // kept. An import ends if its source is gone.
 func TestImportSourceBeginsAnew(t *testing.T) {
+	t.Parallel()
 	d := newDev(t, 2, 0, 0)
 	d.up()
 	primaries := []string{d.addr(0), d.addr(1)}

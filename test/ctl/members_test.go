@@ -8,6 +8,7 @@ import (
 )
 
 func TestMembers(t *testing.T) {
+	t.Parallel()
 	d := newDev(t, 3, 1, 2)
 	d.up()
 	replica, primary := d.fresh(6), d.fresh(7)

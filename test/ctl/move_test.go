@@ -45,6 +45,7 @@ func TestReshardAndRebalance(t *testing.T) {
 // A reshard is interrupted during its moves. They continue, every member shows them, and the same
 // command follows them to their end.
 func TestInterruptedReshard(t *testing.T) {
+	t.Parallel()
 	// A move ends only when the linked replicas of the target have its keys. A stopped replica
 	// delays it until it counts as dead.
 	d := newDev(t, 3, 1, 0, "--cluster-node-timeout", "20000")
@@ -76,6 +77,7 @@ func TestInterruptedReshard(t *testing.T) {
 
 // Cancelled moves leave their slots where they are.
 func TestCancel(t *testing.T) {
+	t.Parallel()
 	d := newDev(t, 2, 1, 0, "--cluster-node-timeout", "20000")
 	d.up()
 	stand := d.replicaOf(1)

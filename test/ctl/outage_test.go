@@ -25,6 +25,7 @@ func (d *dev) clusterInfo(i int) (text string, err error) {
 // TestOutage kills the primary of a shard, which is no outage, and then the replica that took
 // over, which is one. Then it gives the shard up.
 func TestOutage(t *testing.T) {
+	t.Parallel()
 	d := newDev(t, 3, 1, 0)
 	d.up()
 	const replica = 4 // of node 1
@@ -91,6 +92,7 @@ func TestOutage(t *testing.T) {
 // TestRecoverQuorum: two of three voters are lost. The third one goes on by order of the operator, and
 // the others follow it when they come back after all.
 func TestRecoverQuorum(t *testing.T) {
+	t.Parallel()
 	d := newDev(t, 3, 0, 0)
 	d.up()
 	d.ctl("recover", "--force-quorum", "--yes").want(t, 1, "still have a majority")
@@ -122,6 +124,7 @@ func TestRecoverQuorum(t *testing.T) {
 
 // TestHungVoters: two of three voters hang. The replica that is left says that nothing is served.
 func TestHungVoters(t *testing.T) {
+	t.Parallel()
 	d := newDev(t, 1, 2, 0)
 	d.up()
 	for _, i := range []int{0, 1} {

@@ -84,6 +84,7 @@ func clientsOf(t *testing.T, addr string) map[string]bool {
 // A killed restore continues when it is run again, whatever it had done. It refuses to continue
 // if other clients have written to the cluster.
 func TestRestoreGoesOn(t *testing.T) {
+	t.Parallel()
 	d := newDev(t, 2, 0, 0)
 	d.up()
 	primaries := []string{d.addr(0), d.addr(1)}
