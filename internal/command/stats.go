@@ -44,6 +44,6 @@ type SpecCounts struct {
 	Failed   int64 // calls that ended with an error
 }
 
-// SlotUse is what commands on the keys of a slot have taken since counting began: time from
+// SlotUse is what commands on the keys of a slot have taken since counting began: their number, time from
 // the start of each to its reply, bytes of requests and of replies.
-type SlotUse struct{ Nanos, NetInBytes, NetOutBytes int64 }
+type SlotUse struct{ Calls, Nanos, NetInBytes, NetOutBytes int64 }

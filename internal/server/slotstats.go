@@ -8,7 +8,7 @@ import (
 )
 
 // slotUses counts by slot. Each command adds to it once, when it ends, without reading a clock.
-type slotUses [slots.Count]struct{ nanos, in, out atomic.Int64 }
+type slotUses [slots.Count]struct{ calls, nanos, in, out atomic.Int64 }
 
 // CountSlots starts counting by slot, or stops it and forgets the counts
 // (cluster-slot-stats-enabled).
@@ -28,7 +28,7 @@ func (srv *Server) SlotUse(slot slots.Slot) (use command.SlotUse, counted bool) 
 		return command.SlotUse{}, false
 	}
 	c := &u[slot]
-	return command.SlotUse{Nanos: c.nanos.Load(), NetInBytes: c.in.Load(), NetOutBytes: c.out.Load()}, true
+	return command.SlotUse{Calls: c.calls.Load(), Nanos: c.nanos.Load(), NetInBytes: c.in.Load(), NetOutBytes: c.out.Load()}, true
 }
 
 // KeepSlotUses forgets the counts of slots that are not in set: they have left this node. nil
@@ -41,6 +41,7 @@ func (srv *Server) KeepSlotUses(set *slots.Set) {
 	for slot := range u {
 		if set == nil || !set.Has(slots.Slot(slot)) {
 			c := &u[slot]
+			c.calls.Store(0)
 			c.nanos.Store(0)
 			c.in.Store(0)
 			c.out.Store(0)
@@ -58,6 +59,7 @@ func (s *Session) countSlot(nanos int64) {
 		return
 	}
 	c := &u[s.req.route.slot]
+	c.calls.Add(1)
 	c.nanos.Add(nanos)
 	c.in.Add(int64(s.req.size + s.tx.bytes))
 	c.out.Add(int64(len(s.out.w.Buf) - s.req.replyStart))

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redis/go-redis/v9"
 	"go.uber.org/zap"
 
 	"github.com/redwingdb/redwing/internal/acl"
@@ -153,7 +154,7 @@ func fail(w http.ResponseWriter, err error) {
 	switch {
 	case errors.Is(err, errNoLogin), errors.Is(err, errBadLogin):
 		status = http.StatusUnauthorized
-	case errors.As(err, &denied), errors.Is(err, clusterctl.ErrDenied):
+	case errors.As(err, &denied), errors.Is(err, clusterctl.ErrDenied), redis.HasErrorPrefix(err, "NOPERM"):
 		status = http.StatusForbidden
 	case errors.Is(err, clusterctl.ErrUsage):
 		status = http.StatusBadRequest
@@ -198,8 +199,8 @@ func slotMap(q query) (any, error) {
 			return nil, err
 		}
 		return &SlotValues{metric, s.bySlot}, nil
-	case slotMetrics[metric] == nil:
-		return nil, fmt.Errorf("%w: metric: want keys, cpu_usec, network_bytes or memory_bytes", clusterctl.ErrUsage)
+	case slotMetrics[metric] == "":
+		return nil, fmt.Errorf("%w: metric: want keys, calls, cpu_usec, network_bytes or memory_bytes", clusterctl.ErrUsage)
 	}
 	return q.r.slotValuesOf(q.Context(), metric)
 }

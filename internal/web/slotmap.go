@@ -2,57 +2,46 @@ package web
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
+	"strings"
 
 	"github.com/redwingdb/redwing/internal/slots"
 )
 
 // SlotValues is one number for each slot.
 type SlotValues struct {
-	Metric string `json:"metric"` // keys, cpu_usec, network_bytes or memory_bytes
+	Metric string `json:"metric"` // keys, calls, cpu_usec, network_bytes or memory_bytes
 	// Values are in the order of the slots. null: the nodes do not measure them.
 	Values []int64 `json:"values"`
 }
 
-// slotMetrics are the fields of CLUSTER SLOT-STATS that make up a metric.
-var slotMetrics = map[string][]string{
-	"keys":          {"key-count"},
-	"cpu_usec":      {"cpu-usec"},
-	"network_bytes": {"network-bytes-in", "network-bytes-out"},
-}
+// slotMetrics are the names that CLUSTER SLOT-STATS PACKED has for the metrics.
+var slotMetrics = map[string]string{"keys": "key-count", "calls": "calls", "cpu_usec": "cpu-usec", "network_bytes": "network-bytes"}
 
 // slotValues asks the primaries for one of slotMetrics.
 func (r *reader) slotValues(ctx context.Context, metric string) (*SlotValues, error) {
-	fields := slotMetrics[metric]
 	addrs, err := r.addrs(ctx, true)
 	if err != nil {
 		return nil, err
 	}
-	replies, err := r.askAll(ctx, addrs, "CLUSTER", "SLOT-STATS", "SLOTSRANGE", 0, slots.Count-1)
+	replies, err := r.askAll(ctx, addrs, "CLUSTER", "SLOT-STATS", "PACKED", slotMetrics[metric])
 	if err != nil {
 		return nil, err
 	}
 	out := &SlotValues{Metric: metric}
 	for _, reply := range replies {
-		list, _ := reply.([]any)
-		for _, item := range list {
-			one, _ := item.([]any) // slot, and name, value, ...
-			if len(one) != 2 {
-				continue
+		text, _ := reply.(string)
+		if text != "" && out.Values == nil {
+			out.Values = make([]int64, slots.Count)
+		}
+		packed := strings.NewReader(text)
+		for slot := range out.Values {
+			n, err := binary.ReadUvarint(packed)
+			if err != nil {
+				break // the node does not measure it, or has not answered
 			}
-			slot, _ := one[0].(int64)
-			metrics, _ := one[1].([]any)
-			for i := 0; i+1 < len(metrics); i += 2 {
-				name, _ := metrics[i].(string)
-				n, _ := metrics[i+1].(int64)
-				if name != fields[0] && name != fields[len(fields)-1] || slot < 0 || slot >= slots.Count {
-					continue
-				}
-				if out.Values == nil {
-					out.Values = make([]int64, slots.Count)
-				}
-				out.Values[slot] += n
-			}
+			out.Values[slot] += int64(n)
 		}
 	}
 	return out, nil

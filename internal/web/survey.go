@@ -12,7 +12,7 @@ import (
 
 // Bounds of a survey: what one answer may look at, so that a page that stays open costs little.
 const (
-	surveyKeys    = 500 // keys in one answer
+	surveyKeys    = 300 // keys in one answer
 	surveyPerSlot = 32  // keys of one slot; the others are taken to be like them
 	surveyBiggest = 20
 	surveyRests   = time.Minute // after a round

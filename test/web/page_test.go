@@ -150,6 +150,8 @@ func TestPage(t *testing.T) {
 	b.await("/^get[1-9]/.test(document.querySelector('#commands tbody tr')?.textContent)") // not the page's own commands
 	b.picture("page.png", 1240, 1240)
 
+	b.await("(m => (m.value = 'calls') && m.dispatchEvent(new Event('change')))(document.querySelector('#metric'))")
+	b.await("/[1-9]\\d* calls.s/.test(document.querySelector('#legend').textContent)")
 	b.keys("#find", "session:1\r")
 	b.reads("#slot-keys", "session:1")
 	b.await("document.documentElement.scrollWidth <= innerWidth")

@@ -429,6 +429,12 @@ func TestSlotStats(t *testing.T) {
 		r.ks.Unlock(r.ks.Mask(slot))
 	}
 	r.is("CLUSTER SLOT-STATS SLOTSRANGE 6 7", "[[6 [key-count 0]] [7 [key-count 5]]]")
+	if got := r.raw("CLUSTER SLOT-STATS PACKED key-count"); !strings.HasPrefix(got, "$16384\r\n\x00\x00\x00\x02\x00\x00\x00\x05") {
+		t.Errorf("packed keys: %.20q", got)
+	}
+	if got := r.raw("CLUSTER SLOT-STATS PACKED calls"); got != "$0\r\n\r\n" {
+		t.Errorf("a packed metric that is not measured: %.20q", got)
+	}
 	r.is("CLUSTER SLOT-STATS SLOTSRANGE 100 199", "[]")
 	r.is("CLUSTER SLOT-STATS SLOTSRANGE 150 250", "[[200 [key-count 5]]]")
 	r.is("CLUSTER SLOT-STATS ORDERBY KEY-COUNT LIMIT 4", "[[7 [key-count 5]] [200 [key-count 5]] [3 [key-count 2]] [0 [key-count 0]]]")

@@ -69,7 +69,7 @@ func help(c *command.Ctx) error {
 		"    Return <node-id> replicas.",
 		"SAVECONFIG",
 		"    Force saving cluster configuration on disk.",
-		"SLOT-STATS SLOTSRANGE <start slot> <end slot> | ORDERBY <metric> [LIMIT <limit>] [ASC|DESC]",
+		"SLOT-STATS SLOTSRANGE <start slot> <end slot> | ORDERBY <metric> [LIMIT <limit>] [ASC|DESC] | PACKED <metric>",
 		"    Return what the slots of the shard of this node hold and have taken.",
 		"SLOTS",
 		"    Return information about slots range mappings. Each range is made of:",

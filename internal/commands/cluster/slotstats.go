@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"cmp"
+	"encoding/binary"
 	"slices"
 
 	"github.com/redwingdb/redwing/internal/command"
@@ -45,6 +46,8 @@ func (d *Deps) slotStats(c *command.Ctx) error {
 		return d.slotStatsOfRange(c)
 	case len(c.Args) >= 4 && command.Is(c.Args[2], "orderby"):
 		return d.slotStatsByMetric(c)
+	case len(c.Args) == 4 && command.Is(c.Args[2], "packed"):
+		return d.packedSlotStats(c)
 	}
 	return resp.WrongSubcommand("cluster", c.Args[1])
 }
@@ -104,6 +107,43 @@ func (d *Deps) slotStatsByMetric(c *command.Ctx) error {
 	return nil
 }
 
+// packedMetrics are those of PACKED. The other replies keep to the fields that clients know.
+var packedMetrics = append(slotMetrics[:],
+	slotMetric{"network-bytes", func(s *slotStat) int64 { return s.use.NetInBytes + s.use.NetOutBytes }},
+	slotMetric{"calls", func(s *slotStat) int64 { return s.use.Calls }})
+
+// packedSlotStats is CLUSTER SLOT-STATS PACKED metric, Redwing's own form for those who ask for all
+// slots often. The reply is a string of 16384 unsigned varints, 0 for slots of other shards. It is empty
+// if the metric is not measured.
+func (d *Deps) packedSlotStats(c *command.Ctx) error {
+	by := slices.IndexFunc(packedMetrics, func(m slotMetric) bool { return command.Is(c.Args[3], m.name) })
+	if by < 0 {
+		return resp.ErrSyntax
+	}
+	shard := d.localView().shard()
+	packed := make([]byte, 0, 2*slotCount)
+	var s slotStat
+	for slot := range slots.Slot(slotCount) {
+		s = slotStat{}
+		if shard != nil && shard.Slots.Has(slot) && !d.readSlotStat(&s, slot) && by > 0 {
+			packed = packed[:0]
+			break
+		}
+		packed = binary.AppendUvarint(packed, uint64(packedMetrics[by].of(&s)))
+	}
+	c.Out.Bulk(packed)
+	return nil
+}
+
+// readSlotStat fills s, and reports whether more than the keys is counted.
+func (d *Deps) readSlotStat(s *slotStat, slot slots.Slot) (counted bool) {
+	s.slot, s.keys = slot, d.Keyspace.SlotKeys(slot)
+	if d.SlotUse != nil {
+		s.use, counted = d.SlotUse(slot)
+	}
+	return counted
+}
+
 // collectSlotStats returns the stats of the slots from..to of this node's shard, and how
 // many of slotMetrics there are.
 func (d *Deps) collectSlotStats(from, to slots.Slot) (stats []slotStat, metrics int) {
@@ -113,11 +153,9 @@ func (d *Deps) collectSlotStats(from, to slots.Slot) (stats []slotStat, metrics 
 		if shard == nil || !shard.Slots.Has(slot) {
 			continue
 		}
-		s := slotStat{slot: slot, keys: d.Keyspace.SlotKeys(slot)}
-		if d.SlotUse != nil {
-			if use, counted := d.SlotUse(slot); counted {
-				s.use, metrics = use, len(slotMetrics)
-			}
+		var s slotStat
+		if d.readSlotStat(&s, slot) {
+			metrics = len(slotMetrics)
 		}
 		stats = append(stats, s)
 	}

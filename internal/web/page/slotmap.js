@@ -19,9 +19,10 @@ const units = {
   keys: (n) => count(n, 'key'),
   memory_bytes: (n) => `about ${bytes(n)}`,
   network_bytes: (n) => `${bytes(n)}/s`,
+  calls: (n) => `${short(n)} calls/s`,
   cpu_usec: (n) => `${short(n)} µs/s`,
 };
-const counters = ['network_bytes', 'cpu_usec']; // shown as what was added a second
+const counters = ['calls', 'network_bytes', 'cpu_usec']; // shown as what was added a second
 
 /** "0-5 9" -> each slot */
 export function* slotsOf(ranges) {
@@ -140,7 +141,7 @@ export async function refreshHeat() {
   if (!counters.includes(metric) || !now.values) state.values = now.values;
   else if (before?.values) {
     const seconds = (now.at - before.at) / 1000;
-    state.values = now.values.map((n, i) => Math.max(0, Math.round((n - before.values[i]) / seconds)));
+    state.values = now.values.map((n, i) => Math.max(0, Math.ceil((n - before.values[i]) / seconds)));
   }
   draw();
 }
