@@ -107,6 +107,7 @@ func (a *assembler) next(ctx context.Context, c *Conns) (plan *Plan, state strin
 		case st == nil:
 			continue
 		case !st.formed():
+			delete(a.filled, st.Self) // it may return with the same id
 			if run, was := a.runs[addrs[i]]; !was || run != runs[i] {
 				fresh = append(fresh, addrs[i])
 			}
