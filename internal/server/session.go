@@ -212,8 +212,10 @@ func (s *Session) run() {
 			break
 		}
 		if s.inbox.any.Load() {
-			s.takeMessages()
-			continue
+			// Only once per request: a fast publisher never lets the inbox stay empty.
+			if s.takeMessages(); s.life != open {
+				break
+			}
 		}
 		req := s.in.pipeline.next()
 		if req == nil {

@@ -2,6 +2,7 @@ package server
 
 import (
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/redwingdb/redwing/internal/pubsub"
@@ -84,29 +85,49 @@ func TestShardChannelsOfSlotThatLeft(t *testing.T) {
 	a.do("ssubscribe b", "-MOVED 3300 10.0.0.2:7002")
 }
 
+// repeat calls f again and again, beside the test and until it ends.
+func repeat(t *testing.T, f func()) {
+	var publisher sync.WaitGroup
+	publisher.Go(func() {
+		for t.Context().Err() == nil {
+			f()
+		}
+	})
+	t.Cleanup(publisher.Wait)
+}
+
 // Messages that arrive while RESET runs are sent before its reply: the client expects none after it.
 func TestNoMessageAfterReset(t *testing.T) {
 	h := newHarness(t, nil)
-	stop, ended := make(chan struct{}), make(chan struct{})
-	go func() {
-		defer close(ended)
-		for {
-			select {
-			case <-stop:
-				return
-			default:
-				h.srv.hub.Publish(pubsub.Channel, []byte("x"), []byte("m"), 0)
-			}
-		}
-	}()
+	h.srv.Settings().PubSubHard.Store(0) // the machine may stop the client for long, but not the publisher
+	repeat(t, func() { h.srv.hub.Publish(pubsub.Channel, []byte("x"), []byte("m"), 0) })
 	c := h.client()
 	for range 20_000 {
 		c.feed("subscribe x\r\nreset\r\n")
 		if got := c.sent(); !strings.HasSuffix(got, "+RESET\r\n") {
-			t.Errorf("the end of the output is %q", got[max(0, len(got)-60):])
-			break
+			t.Fatalf("the end of the output is %q", got[max(0, len(got)-60):])
 		}
 	}
-	close(stop)
-	<-ended
+}
+
+// A publisher on another core may have the next message ready whenever the session has taken the last.
+// The session still runs its client's commands, and returns to its driver, which sends the messages.
+func TestMessagesDoNotStarveCommands(t *testing.T) {
+	h := newHarness(t, nil)
+	c := h.client()
+	c.do("subscribe x", "*3|$9|subscribe|$1|x|:1")
+	m := &pubsub.Message{Channel: []byte("x"), Payload: make([]byte, 256<<10)}
+	repeat(t, func() {
+		if !c.s.inbox.any.Load() {
+			c.s.Deliver(m)
+		}
+	})
+	for range 500 {
+		c.feed("ping\r\n")
+		got := c.sent()
+		// The session looks four times in such a turn, and each look lets the publisher add one.
+		if n := len(got) / len(m.Payload); n > 8 || !strings.Contains(got, "pong") {
+			t.Fatalf("one turn took %d messages; PING was answered: %v", n, strings.Contains(got, "pong"))
+		}
+	}
 }
