@@ -26,7 +26,7 @@ func (t *translation) read(text string) {
 		}
 		t.fields[field] = value
 		if n, known := names[field]; known {
-			t.add(n, "", wordValue(value))
+			t.add(n.of(field), "", wordValue(value))
 			continue
 		}
 		t.readList(field, value)
@@ -37,20 +37,20 @@ func (t *translation) read(text string) {
 func (t *translation) readList(field, value string) {
 	list := parseList(value)
 	if command, ok := strings.CutPrefix(field, "cmdstat_"); ok {
-		t.add(name{"redis_commands_total", counter, ""}, "", list["calls"], "cmd", command)
-		t.add(name{"redis_commands_duration_seconds_total", counter, ""}, "", list["usec"]/1e6, "cmd", command)
-		t.add(name{"redis_commands_rejected_calls_total", counter, ""}, "", list["rejected_calls"], "cmd", command)
-		t.add(name{"redis_commands_failed_calls_total", counter, ""}, "", list["failed_calls"], "cmd", command)
+		t.add(name{"redis_commands_total", counter, "Calls of each command"}, "", list["calls"], "cmd", command)
+		t.add(name{"redis_commands_duration_seconds_total", counter, "Time that each command has run"}, "", list["usec"]/1e6, "cmd", command)
+		t.add(name{"redis_commands_rejected_calls_total", counter, "Calls that were refused before they ran"}, "", list["rejected_calls"], "cmd", command)
+		t.add(name{"redis_commands_failed_calls_total", counter, "Calls that ran and replied an error"}, "", list["failed_calls"], "cmd", command)
 	} else if command, ok := strings.CutPrefix(field, "latency_percentiles_usec_"); ok {
 		t.addLatency(command, value)
 	} else if code, ok := strings.CutPrefix(field, "errorstat_"); ok {
-		t.add(name{"redis_errors_total", counter, ""}, "", list["count"], "err", code)
+		t.add(name{"redis_errors_total", counter, "Error replies, by their code"}, "", list["count"], "err", code)
 	} else if reason, ok := strings.CutPrefix(field, "redwing_bus_dropped_"); ok {
 		t.add(name{"redwing_bus_dropped_total", counter, "Connections and frames between nodes that were dropped"}, "", number(value), "reason", reason)
 	} else if isNumbered(field, "db") {
-		t.add(name{"redis_db_keys", gauge, ""}, "", list["keys"], "db", field)
-		t.add(name{"redis_db_keys_expiring", gauge, ""}, "", list["expires"], "db", field)
-		t.add(name{"redis_db_avg_ttl_seconds", gauge, ""}, "", list["avg_ttl"]/1000, "db", field)
+		t.add(name{"redis_db_keys", gauge, "Keys of each database"}, "", list["keys"], "db", field)
+		t.add(name{"redis_db_keys_expiring", gauge, "Keys with an expiry"}, "", list["expires"], "db", field)
+		t.add(name{"redis_db_avg_ttl_seconds", gauge, "Average time until they expire"}, "", list["avg_ttl"]/1000, "db", field)
 	} else if isNumbered(field, "slave") {
 		t.replicas = append(t.replicas, value)
 	} else if field == "redwing_last_failover" {
@@ -60,7 +60,7 @@ func (t *translation) readList(field, value string) {
 
 // addLatency adds the percentiles of a command: p50=1.003,p99=8.015.
 func (t *translation) addLatency(command, value string) {
-	n := name{"redis_latency_percentiles_usec", summary, ""}
+	n := name{"redis_latency_percentiles_usec", summary, "Percentiles of all calls since the start"}
 	for part := range strings.SplitSeq(value, ",") {
 		percentile, usec, _ := strings.Cut(part, "=")
 		t.add(n, "", number(usec), "cmd", command, "quantile", strings.TrimPrefix(percentile, "p"))
@@ -82,8 +82,8 @@ func (t *translation) addReplica(value string) {
 			}
 		}
 	}
-	t.add(name{"redis_connected_slave_offset_bytes", gauge, ""}, "", list["offset"], labels...)
-	t.add(name{"redis_connected_slave_lag_seconds", gauge, ""}, "", list["lag"], labels...)
+	t.add(name{"redis_connected_slave_offset_bytes", gauge, "Offset that the replica has confirmed"}, "", list["offset"], labels...)
+	t.add(name{"redis_connected_slave_lag_seconds", gauge, "Time since the replica last confirmed"}, "", list["lag"], labels...)
 	t.add(name{"redwing_replica_lag_bytes", gauge, "Writes that the replica has not confirmed"}, "",
 		max(0, number(t.fields["master_repl_offset"])-list["offset"]), labels...)
 }

@@ -46,31 +46,31 @@ func Append(dst []byte, n *Node) []byte {
 
 // addNode adds what is not in INFO, or is spread over several of its fields.
 func (t *translation) addNode(n *Node) {
-	t.add(name{"redis_instance_info", gauge, ""}, "", 1, t.labels("role", "redis_version", "redis_build_id", "redis_mode", "os", "maxmemory_policy", "tcp_port", "run_id", "process_id")...)
-	t.add(name{"redwing_build_info", gauge, ""}, "", 1, "version", t.fields["redwing_version"], "go_version", t.fields["go_version"])
-	t.add(name{"redis_config_maxmemory", gauge, ""}, "", number(t.fields["maxmemory"]))
-	t.add(name{"redis_start_time_seconds", gauge, ""}, "", float64(n.Now.Unix())-number(t.fields["uptime_in_seconds"]))
+	t.add(name{"redis_instance_info", gauge, "Always 1. The labels describe the node"}, "", 1, t.labels("role", "redis_version", "redis_build_id", "redis_mode", "os", "maxmemory_policy", "tcp_port", "run_id", "process_id")...)
+	t.add(name{"redwing_build_info", gauge, "Always 1. The labels describe the program"}, "", 1, "version", t.fields["redwing_version"], "go_version", t.fields["go_version"])
+	t.add(name{"redis_config_maxmemory", gauge, "The setting maxmemory, in bytes"}, "", number(t.fields["maxmemory"]))
+	t.add(name{"redis_start_time_seconds", gauge, "When the node started"}, "", float64(n.Now.Unix())-number(t.fields["uptime_in_seconds"]))
 	t.add(name{"redis_latest_fork_seconds", gauge, "How long all commands waited for the last snapshot to begin"}, "", number(t.fields["latest_fork_usec"])/1e6)
 	if usec := number(t.fields["host_disk_sync_usec"]); usec > 0 {
 		t.add(name{"redwing_disk_sync_seconds", gauge, "How long the disk needs to make a small write durable"}, "", usec/1e6)
 	}
 	if t.fields["role"] == "slave" {
-		t.add(name{"redis_slave_info", gauge, ""}, "", 1, t.labels("master_host", "master_port", "slave_read_only")...)
+		t.add(name{"redis_slave_info", gauge, "Always 1. The labels describe the replica"}, "", 1, t.labels("master_host", "master_port", "slave_read_only")...)
 		primary := t.labels("master_host", "master_port")
-		t.add(name{"redis_master_link_up", gauge, ""}, "", wordValue(t.fields["master_link_status"]), primary...)
+		t.add(name{"redis_master_link_up", gauge, "1: the replica is linked to its primary"}, "", wordValue(t.fields["master_link_status"]), primary...)
 		for _, field := range []string{"master_last_io_seconds_ago", "master_sync_in_progress", "slave_repl_offset"} {
-			t.add(name{"redis_" + field, gauge, ""}, "", number(t.fields[field]), primary...)
+			t.add(name{"redis_" + field, gauge, ""}.of(field), "", number(t.fields[field]), primary...)
 		}
 	}
 	for _, replica := range t.replicas {
 		t.addReplica(replica)
 	}
-	t.add(name{"redis_slowlog_length", gauge, ""}, "", float64(n.SlowCommands))
-	t.add(name{"redis_slowlog_last_id", gauge, ""}, "", float64(n.LastSlowID))
-	t.add(name{"redis_last_slow_execution_duration_seconds", gauge, ""}, "", n.LastSlowTook.Seconds())
+	t.add(name{"redis_slowlog_length", gauge, "Entries of the slow log"}, "", float64(n.SlowCommands))
+	t.add(name{"redis_slowlog_last_id", gauge, "Id of its newest entry"}, "", float64(n.LastSlowID))
+	t.add(name{"redis_last_slow_execution_duration_seconds", gauge, "How long the newest command in the slow log took"}, "", n.LastSlowTook.Seconds())
 	for _, s := range n.Spikes {
-		t.add(name{"redis_latency_spike_last", gauge, "When it was"}, "", float64(s.At.Unix()), "event_name", s.Event)
-		t.add(name{"redis_latency_spike_duration_seconds", gauge, ""}, "", s.Took.Seconds(), "event_name", s.Event)
+		t.add(name{"redis_latency_spike_last", gauge, "When the newest latency event of each kind was"}, "", float64(s.At.Unix()), "event_name", s.Event)
+		t.add(name{"redis_latency_spike_duration_seconds", gauge, "How long the newest latency event of each kind took"}, "", s.Took.Seconds(), "event_name", s.Event)
 	}
 	if r := n.Raft; r != nil {
 		leader := 0.0

@@ -55,6 +55,13 @@ func TestAppend(t *testing.T) {
 	}
 }
 
+func TestEveryMetricHasHelp(t *testing.T) {
+	text := string(example()) + string(Append(nil, &Node{Info: "role:slave\r\n"}))
+	if without := regexp.MustCompile(`(?m)^# HELP \S+ $`).FindAllString(text, -1); without != nil {
+		t.Errorf("%q", without)
+	}
+}
+
 // TestFormat has Prometheus read the text.
 func TestFormat(t *testing.T) {
 	if _, err := exec.LookPath("promtool"); err != nil {

@@ -13,24 +13,33 @@ const (
 type name struct {
 	metric string
 	kind   kind
-	help   string // empty: the field of INFO explains it
+	help   string // may be empty for a field: see of
+}
+
+// of returns n with a help that names the field, unless it has a better one.
+func (n name) of(field string) name {
+	if n.help == "" {
+		n.help = "The field " + field + " of INFO or CLUSTER INFO"
+	}
+	return n
 }
 
 // names has the fields whose value is one number, or a word that wordValue knows.
 var names = map[string]name{
 	// Server and clients
-	"uptime_in_seconds":              {"redis_uptime_in_seconds", gauge, ""},
-	"process_id":                     {"redis_process_id", gauge, ""},
-	"io_threads_active":              {"redis_io_threads_active", gauge, ""},
-	"connected_clients":              {"redis_connected_clients", gauge, ""},
-	"blocked_clients":                {"redis_blocked_clients", gauge, ""},
-	"tracking_clients":               {"redis_tracking_clients", gauge, ""},
-	"pubsub_clients":                 {"redis_pubsub_clients", gauge, ""},
-	"watching_clients":               {"redis_watching_clients", gauge, ""},
-	"clients_in_timeout_table":       {"redis_clients_in_timeout_table", gauge, ""},
-	"cluster_connections":            {"redis_cluster_connections", gauge, ""},
-	"maxclients":                     {"redis_config_maxclients", gauge, ""},
-	"client_recent_max_input_buffer": {"redis_client_recent_max_input_buffer_bytes", gauge, ""}, "client_recent_max_output_buffer": {"redis_client_recent_max_output_buffer_bytes", gauge, ""},
+	"uptime_in_seconds":               {"redis_uptime_in_seconds", gauge, ""},
+	"process_id":                      {"redis_process_id", gauge, ""},
+	"io_threads_active":               {"redis_io_threads_active", gauge, ""},
+	"connected_clients":               {"redis_connected_clients", gauge, ""},
+	"blocked_clients":                 {"redis_blocked_clients", gauge, ""},
+	"tracking_clients":                {"redis_tracking_clients", gauge, ""},
+	"pubsub_clients":                  {"redis_pubsub_clients", gauge, ""},
+	"watching_clients":                {"redis_watching_clients", gauge, ""},
+	"clients_in_timeout_table":        {"redis_clients_in_timeout_table", gauge, ""},
+	"cluster_connections":             {"redis_cluster_connections", gauge, ""},
+	"maxclients":                      {"redis_config_maxclients", gauge, ""},
+	"client_recent_max_input_buffer":  {"redis_client_recent_max_input_buffer_bytes", gauge, ""},
+	"client_recent_max_output_buffer": {"redis_client_recent_max_output_buffer_bytes", gauge, ""},
 
 	// Memory
 	"used_memory":               {"redis_memory_used_bytes", gauge, ""},

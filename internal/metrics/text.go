@@ -48,9 +48,7 @@ func (f families) appendText(dst []byte) []byte {
 	slices.Sort(names)
 	for _, metric := range names {
 		m := f[metric]
-		if m.help != "" {
-			dst = append(dst, "# HELP "+metric+" "+m.help+"\n"...)
-		}
+		dst = append(dst, "# HELP "+metric+" "+m.help+"\n"...)
 		dst = append(dst, "# TYPE "+metric+" "+string(m.kind)+"\n"...)
 		dst = append(dst, m.samples...)
 	}
