@@ -1,6 +1,9 @@
 package metrics
 
-import "time"
+import (
+	"strconv"
+	"time"
+)
 
 // ContentType is the media type of the text.
 const ContentType = "text/plain; version=0.0.4; charset=utf-8"
@@ -14,8 +17,23 @@ type Node struct {
 	SlowCommands int           // entries of the slow log
 	LastSlowID   int64         // of the newest entry
 	LastSlowTook time.Duration // by the newest entry
+	Latencies    []Latency     // of the commands that have run
 	Spikes       []Spike       // the newest of each kind
 	Raft         *Raft         // nil without a cluster
+}
+
+// Latency says how long the calls of a command took.
+type Latency struct {
+	Command string
+	// Buckets ascend, and the last one has all calls. Empty ones must be there too: Prometheus can add up the
+	// histograms of several nodes only if they have the same buckets.
+	Buckets []Bucket
+}
+
+// Bucket counts the calls that took less than Micros.
+type Bucket struct {
+	Micros int64
+	Calls  uint64
 }
 
 // Spike is a latency event.
@@ -68,6 +86,9 @@ func (t *translation) addNode(n *Node) {
 	t.add(name{"redis_slowlog_length", gauge, "Entries of the slow log"}, "", float64(n.SlowCommands))
 	t.add(name{"redis_slowlog_last_id", gauge, "Id of its newest entry"}, "", float64(n.LastSlowID))
 	t.add(name{"redis_last_slow_execution_duration_seconds", gauge, "How long the newest command in the slow log took"}, "", n.LastSlowTook.Seconds())
+	for _, l := range n.Latencies {
+		t.addHistogram(l)
+	}
 	for _, s := range n.Spikes {
 		t.add(name{"redis_latency_spike_last", gauge, "When the newest latency event of each kind was"}, "", float64(s.At.Unix()), "event_name", s.Event)
 		t.add(name{"redis_latency_spike_duration_seconds", gauge, "How long the newest latency event of each kind took"}, "", s.Took.Seconds(), "event_name", s.Event)
@@ -81,4 +102,20 @@ func (t *translation) addNode(n *Node) {
 		t.add(name{"redwing_raft_term", gauge, "Term of the topology log. It grows with each election"}, "", float64(r.Term))
 		t.add(name{"redwing_lease_seconds", gauge, "How long this node may serve its slots if no voter answers from now on. 0: it has no lease, as a replica"}, "", r.Lease.Seconds())
 	}
+}
+
+// addHistogram adds the times of the calls of a command.
+func (t *translation) addHistogram(l Latency) {
+	n := name{"redis_commands_latencies_usec", histogram, "How long the calls of each command took"}
+	var calls float64
+	for i, b := range l.Buckets {
+		bound := strconv.FormatInt(b.Micros, 10)
+		if i == len(l.Buckets)-1 {
+			bound = "+Inf"
+		}
+		calls = float64(b.Calls)
+		t.add(n, "_bucket", calls, "cmd", l.Command, "le", bound)
+	}
+	t.add(n, "_sum", parseList(t.fields["cmdstat_"+l.Command])["usec"], "cmd", l.Command)
+	t.add(n, "_count", calls, "cmd", l.Command)
 }

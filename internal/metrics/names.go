@@ -4,9 +4,10 @@ package metrics
 type kind string
 
 const (
-	gauge   kind = "gauge"
-	counter kind = "counter"
-	summary kind = "summary"
+	gauge     kind = "gauge"
+	counter   kind = "counter"
+	summary   kind = "summary"
+	histogram kind = "histogram"
 )
 
 // name says how a field of INFO or CLUSTER INFO is called in Prometheus.

@@ -15,7 +15,7 @@ type family struct {
 	samples []byte
 }
 
-// add adds a sample. labels are pairs of a name and a value. suffix is empty except for summaries.
+// add adds a sample. labels are pairs of a name and a value. suffix is empty except for summaries and histograms.
 func (f families) add(n name, suffix string, value float64, labels ...string) {
 	m := f[n.metric]
 	if m == nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/redwingdb/redwing/internal/command"
 	"github.com/redwingdb/redwing/internal/engine"
 	"github.com/redwingdb/redwing/internal/metrics"
+	"github.com/redwingdb/redwing/internal/observe"
 	"github.com/redwingdb/redwing/internal/resp"
 	"github.com/redwingdb/redwing/internal/web"
 )
@@ -31,6 +32,13 @@ func (n *Node) serveMetrics(w http.ResponseWriter, _ *http.Request) {
 			state.Spikes = append(state.Spikes, metrics.Spike{Event: e.Name, At: time.Unix(last.Unix, 0), Took: time.Duration(last.Millis) * time.Millisecond})
 		}
 	}
+	n.server.EachLatency(nil, func(spec *command.Spec, d *observe.Distribution) {
+		l := metrics.Latency{Command: spec.FullName()}
+		d.EachPower(func(micros int64, calls uint64) {
+			l.Buckets = append(l.Buckets, metrics.Bucket{Micros: micros, Calls: calls})
+		})
+		state.Latencies = append(state.Latencies, l)
+	})
 	if n.cluster != nil {
 		state.ClusterInfo = n.reply("CLUSTER", "INFO")
 		leader, term := n.cluster.Raft()

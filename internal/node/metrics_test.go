@@ -50,6 +50,9 @@ func TestMetrics(t *testing.T) {
 	if err != nil || status != http.StatusOK || !strings.Contains(text, "\nredis_db_keys{db=\"db0\"} 1\n") {
 		t.Fatalf("%d %v\n%s", status, err, text)
 	}
+	if want := `redis_commands_latencies_usec_bucket{cmd="set",le="+Inf"} 1`; !strings.Contains(text, want) {
+		t.Errorf("%s is missing", want)
+	}
 	if _, err := exec.LookPath("prometheus-redis-exporter"); err != nil {
 		t.Skip("prometheus-redis-exporter is not installed (Debian's package of that name)")
 	}

@@ -74,15 +74,15 @@ func (d *Distribution) Percentile(percent float64) int64 {
 	return 0
 }
 
-// EachPower calls f with 1024 ns and every power of two after it, as long as calls took longer than
-// the one before: how many calls took less in all. Powers that add no call are left out.
-func (d *Distribution) EachPower(f func(nanos int64, calls uint64)) {
-	var sum, told uint64
+// EachPower calls f for 1024 ns and every power of two after it: how many calls took less. micros is Redis'
+// name for that time (1, 2, 4, 8, 16, 33, 66 and so on), whose buckets end a 128th later. The last one, about a
+// second, also has the calls that took longer.
+func (d *Distribution) EachPower(f func(micros int64, calls uint64)) {
+	var sum uint64
 	for i, n := range d.counts {
 		sum += n
-		if end := bucketEnd(i); end >= 1024 && end&(end-1) == 0 && sum > told {
-			f(end, sum)
-			told = sum
+		if end := bucketEnd(i); end >= 1024 && end&(end-1) == 0 {
+			f((end+end/128-1)/1000, sum)
 		}
 	}
 }

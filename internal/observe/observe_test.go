@@ -42,10 +42,12 @@ func TestDistribution(t *testing.T) {
 			t.Errorf("percentile %g: %d ns", want.percent, got)
 		}
 	}
-	var powers [][2]int64
-	d.EachPower(func(nanos int64, calls uint64) { powers = append(powers, [2]int64{nanos, int64(calls)}) })
-	if want := [][2]int64{{1024, 50}, {4096, 99}, {1 << 20, 100}}; len(powers) != 3 || powers[0] != want[0] || powers[1] != want[1] || powers[2] != want[2] {
-		t.Errorf("powers %v, want %v", powers, want)
+	below := map[int64]uint64{}
+	d.EachPower(func(micros int64, calls uint64) { below[micros] = calls })
+	for micros, want := range map[int64]uint64{1: 50, 2: 50, 4: 99, 33: 99, 528: 99, 1056: 100, 1082130: 100} {
+		if below[micros] != want {
+			t.Errorf("%d calls below %d us, want %d", below[micros], micros, want)
+		}
 	}
 }
 

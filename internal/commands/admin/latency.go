@@ -116,7 +116,12 @@ func (d *Deps) latencyHistogram(c *command.Ctx) error {
 	c.Out.Map(len(chosen))
 	for _, l := range chosen {
 		var times []int64
-		l.EachPower(func(nanos int64, calls uint64) { times = append(times, histogramMicros(nanos), int64(calls)) })
+		var told uint64
+		l.EachPower(func(micros int64, calls uint64) {
+			if calls > told { // Redis leaves out empty buckets
+				times, told = append(times, micros, int64(calls)), calls
+			}
+		})
 		c.Out.BulkString(l.spec.FullName())
 		c.Out.Map(2)
 		c.Out.BulkString("calls")
@@ -129,10 +134,6 @@ func (d *Deps) latencyHistogram(c *command.Ctx) error {
 	}
 	return nil
 }
-
-// histogramMicros is the name of a bucket that ends at a power of two of nanoseconds: 1, 2, 4, 8, 16, 33, 66
-// and so on. Redis' buckets end a 128th later.
-func histogramMicros(nanos int64) int64 { return (nanos + nanos/128 - 1) / 1000 }
 
 func (d *Deps) infoLatencyStats(f *fields, c *command.Ctx) {
 	percentiles := d.Config.LatencyPercentiles.Get()
