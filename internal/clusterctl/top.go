@@ -19,7 +19,7 @@ type NodeLoad struct {
 	Addr     string   `json:"addr"`
 	Role     string   `json:"role"`
 	State    string   `json:"state"` // as in Status
-	Ops      *float64 `json:"ops_per_second"`
+	Ops      *float64 `json:"calls_per_second"`
 	CPU      *float64 `json:"cpu_percent"` // of one core
 	Memory   *int64   `json:"used_memory"`
 	Clients  *int64   `json:"clients"`
@@ -31,7 +31,7 @@ type NodeLoad struct {
 // CommandLoad is what a command costs in the whole cluster.
 type CommandLoad struct {
 	Command string  `json:"command"`
-	Ops     float64 `json:"ops_per_second"`
+	Ops     float64 `json:"calls_per_second"`
 	CPU     float64 `json:"cpu_percent"`
 	Usec    float64 `json:"usec_per_call"`
 }
@@ -40,7 +40,7 @@ type CommandLoad struct {
 type ClusterLoad struct {
 	State    string                `json:"state"`
 	Covered  int                   `json:"slots_covered"`
-	Ops      float64               `json:"ops_per_second"`
+	Ops      float64               `json:"calls_per_second"`
 	Nodes    []NodeLoad            `json:"nodes"`
 	Commands orEmpty[*CommandLoad] `json:"commands"` // those that take most time first
 }
@@ -157,16 +157,16 @@ func Top(ctx context.Context, c *Conns, seed string, interval time.Duration, sho
 
 // PrintLoad writes a line on the cluster, a table of its nodes and one of the busiest commands.
 func PrintLoad(w io.Writer, l *ClusterLoad, colours Colours) error {
-	if _, err := fmt.Fprintf(w, "cluster %s, %d of 16384 slots covered, %.0f commands a second\n\n", colours.state(l.State), l.Covered, l.Ops); err != nil {
+	if _, err := fmt.Fprintf(w, "cluster %s, %d of 16384 slots covered, %.0f calls a second\n\n", colours.state(l.State), l.Covered, l.Ops); err != nil {
 		return err
 	}
-	t := newTable(w, "address", "role", "ops/s", "cpu", "memory", "lag", "state")
+	t := newTable(w, "address", "role", "calls/s", "cpu", "memory", "lag", "state")
 	for _, n := range l.Nodes {
 		ops := orDash(n.Ops, func(v float64) string { return fmt.Sprintf("%.0f", v) })
 		cpu := orDash(n.CPU, func(v float64) string { return fmt.Sprintf("%.0f%%", v) })
 		t.AppendRow(table.Row{n.Addr, n.Role, ops, cpu, orDash(n.Memory, bytesText), orDash(n.LagBytes, bytesText), colours.state(n.State)})
 	}
-	alignRight(t, "ops/s", "cpu", "memory", "lag")
+	alignRight(t, "calls/s", "cpu", "memory", "lag")
 	t.Render()
 	if len(l.Commands) == 0 {
 		return nil
@@ -174,11 +174,11 @@ func PrintLoad(w io.Writer, l *ClusterLoad, colours Colours) error {
 	if _, err := fmt.Fprintln(w); err != nil {
 		return err
 	}
-	t = newTable(w, "command", "ops/s", "cpu", "usec/call")
+	t = newTable(w, "command", "calls/s", "cpu", "usec/call")
 	for _, c := range l.Commands {
 		t.AppendRow(table.Row{shorten(c.Command, 24), fmt.Sprintf("%.0f", c.Ops), fmt.Sprintf("%.1f%%", c.CPU), fmt.Sprintf("%.1f", c.Usec)})
 	}
-	alignRight(t, "ops/s", "cpu", "usec/call")
+	alignRight(t, "calls/s", "cpu", "usec/call")
 	t.Render()
 	return nil
 }

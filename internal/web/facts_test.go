@@ -124,8 +124,8 @@ func TestOneNameOneType(t *testing.T) {
 		}
 	}
 	for _, v := range []any{
-		clusterctl.Status{}, clusterctl.Migration{}, clusterctl.Event{}, ShownPlan{}, Change{}, Work{}, Session{},
-		Command{}, SlotValues{}, SlotKeys{}, Survey{}, HotKeys{}, SlowCommand{}, ClientGroup{},
+		clusterctl.Status{}, clusterctl.Migration{}, clusterctl.Event{}, clusterctl.ClusterLoad{},
+		ShownPlan{}, Change{}, Work{}, Session{}, Command{}, SlotValues{}, SlotKeys{}, Survey{}, HotKeys{}, SlowCommand{}, ClientGroup{},
 	} {
 		walk(reflect.TypeOf(v))
 	}
