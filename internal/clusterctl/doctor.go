@@ -12,7 +12,7 @@ import (
 	"github.com/redwingdb/redwing/internal/slots"
 )
 
-// Diagnosis is what one check of the doctor has found. Severity is "ok", "warning" or "error".
+// Diagnosis is what one check of the doctor has found. Severity is "ok", "skipped", "warning" or "error".
 type Diagnosis struct {
 	Check string
 	Finding
@@ -45,8 +45,9 @@ type patient struct {
 
 // hotSlot is the slot on which a primary spends most time.
 type hotSlot struct {
-	slot    int64
-	percent int64 // of what it spends on its busiest slots; 0: unknown
+	measured     bool // the primary counts the time of each slot
+	slot         int64
+	spent, total time.Duration // on this slot, and on all
 }
 
 // Limits beyond which the doctor warns.
@@ -55,6 +56,7 @@ const (
 	syncLimit    = 50 * time.Millisecond
 	lagPercent   = 50 // of the backlog
 	hotPercent   = 30
+	hotAtLeast   = time.Second  // of a few commands, one always takes most of the time
 	wantedFiles  = 10_000 + 256 // default maxclients, and what a node keeps for itself
 	renewalLimit = 14 * 24 * time.Hour
 	diskPatience = 5 * time.Second // for the first measurement of a disk
@@ -149,23 +151,18 @@ func (c *Conns) hottest(ctx context.Context, addr string) (top hotSlot) {
 	if err != nil || !ok {
 		return hotSlot{}
 	}
-	var most, total int64
 	for _, entry := range list {
 		pair, ok := entry.([]any)
 		if !ok || len(pair) != 2 {
 			continue
 		}
-		var usec int64
-		if stats, ok := pair[1].(map[any]any); ok {
-			usec = number(fmt.Sprint(stats["cpu-usec"]))
+		stats, _ := pair[1].(map[any]any)
+		usec, ok := stats["cpu-usec"].(int64)
+		spent := time.Duration(usec) * time.Microsecond
+		top.measured, top.total = top.measured || ok, top.total+spent
+		if spent > top.spent {
+			top.spent, top.slot = spent, number(fmt.Sprint(pair[0]))
 		}
-		total += usec
-		if usec > most {
-			most, top.slot = usec, number(fmt.Sprint(pair[0]))
-		}
-	}
-	if total > 0 {
-		top.percent = 100 * most / total
 	}
 	return top
 }
@@ -262,13 +259,13 @@ func checkLag(e *Examination, all []*patient) {
 }
 
 func checkHotSlots(e *Examination, all []*patient) {
-	if !slices.ContainsFunc(all, func(p *patient) bool { return p.hot.percent > 0 }) {
-		e.add("hot slots", "ok", "", "are not measured: CONFIG SET cluster-slot-stats-enabled yes")
+	if !slices.ContainsFunc(all, func(p *patient) bool { return p.hot.measured }) {
+		e.add("hot slots", "skipped", "", "are not measured: CONFIG SET cluster-slot-stats-enabled yes")
 		return
 	}
-	e.eachBad("hot slots", all, "the load is spread over many slots", func(p *patient) {
-		if p.hot.percent > hotPercent {
-			e.add("hot slots", "warning", p.Addr, "spends %d %% of its time on slot %d: HOTKEYS finds the keys", p.hot.percent, p.hot.slot)
+	e.eachBad("hot slots", all, "no slot takes much of its primary's time", func(p *patient) {
+		if percent := int(100 * p.hot.spent / max(p.hot.total, 1)); percent > hotPercent && p.hot.spent >= hotAtLeast {
+			e.add("hot slots", "warning", p.Addr, "spends %d %% of its time on slot %d: HOTKEYS finds the keys", percent, p.hot.slot)
 		}
 	})
 }

@@ -17,12 +17,12 @@ func TestExamination(t *testing.T) {
 			}
 		}
 		return []*patient{
-			{Node: Node{ID: "a", Addr: "10.0.0.1:7000"}, info: info(), hot: hotSlot{5, 3}},
+			{Node: Node{ID: "a", Addr: "10.0.0.1:7000"}, info: info(), hot: hotSlot{true, 5, time.Second, time.Minute}},
 			{Node: Node{ID: "b", Addr: "10.0.0.2:7000", Primary: "a"}, info: info()},
 		}
 	}
 	for want, spoil := range map[string]func(p []*patient){
-		"":                       func([]*patient) {},
+		"":                       func(p []*patient) { p[0].hot.spent, p[0].hot.total = time.Millisecond, time.Millisecond }, // nearly idle
 		"warning clocks":         func(p []*patient) { p[1].ahead = time.Second },
 		"warning disk":           func(p []*patient) { p[1].info["host_disk_sync_usec"] = "80000" },
 		"warning memory":         func(p []*patient) { p[1].info["host_swapped_bytes"] = "4096" },
@@ -31,7 +31,8 @@ func TestExamination(t *testing.T) {
 		"warning certificates":   func(p []*patient) { p[1].info["tls_server_cert_expires_in_seconds"] = "90000" },
 		"error certificates":     func(p []*patient) { p[1].info["tls_server_cert_expires_in_seconds"] = "-5" },
 		"warning lag":            func(p []*patient) { p[1].info["slave_repl_offset"] = "4000" },
-		"warning hot slots":      func(p []*patient) { p[0].hot.percent = 80 },
+		"warning hot slots":      func(p []*patient) { p[0].hot.spent = 50 * time.Second },
+		"skipped hot slots":      func(p []*patient) { p[0].hot = hotSlot{} },
 		"warning hosts":          func(p []*patient) { p[1].Addr = "10.0.0.1:7001" },
 		"warning versions":       func(p []*patient) { p[1].info["redwing_version"] = "1.1" },
 		"warning disk, no value": func(p []*patient) { p[1].info["host_disk_sync_usec"] = "-1" },
