@@ -187,8 +187,11 @@ func checkDisks(e *Examination, all []*patient) {
 		slowest = max(slowest, p.micros("host_disk_sync_usec"))
 	}
 	e.eachBad("disk", all, fmt.Sprintf("a small write is durable after %v at most", slowest.Round(10*time.Microsecond)), func(p *patient) {
-		if took := p.micros("host_disk_sync_usec"); took > syncLimit || p.info["host_disk_sync_usec"] == "-1" {
-			e.add("disk", "warning", p.Addr, "needs %v to make a small write durable: failovers and appendfsync always wait for that", max(took, diskPatience).Round(time.Millisecond))
+		const why = "failovers and appendfsync always wait for that"
+		if p.info["host_disk_sync_usec"] == "-1" {
+			e.add("disk", "warning", p.Addr, "has not made a small write durable within %v: "+why, diskPatience)
+		} else if took := p.micros("host_disk_sync_usec"); took > syncLimit {
+			e.add("disk", "warning", p.Addr, "needs %v to make a small write durable: "+why, took.Round(time.Millisecond))
 		}
 	})
 }

@@ -57,6 +57,14 @@ func TestExamination(t *testing.T) {
 	}
 }
 
+func TestSlowDiskIsToldWithItsTime(t *testing.T) {
+	e := &Examination{}
+	checkDisks(e, []*patient{{info: map[string]string{"host_disk_sync_usec": "80000"}}})
+	if got := e.Diagnoses[0].Text; !strings.HasPrefix(got, "needs 80ms ") {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestSettingsTextHidesSecrets(t *testing.T) {
 	got := settingsText([]any{"port", "7000", "requirepass", "s3cret", "masterauth", "", "bus-secret", "s3cret"})
 	if want := "bus-secret \"(redacted)\"\nmasterauth \"\"\nport \"7000\"\nrequirepass \"(redacted)\"\n"; got != want {
