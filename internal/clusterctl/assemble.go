@@ -3,6 +3,7 @@ package clusterctl
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"strconv"
@@ -74,6 +75,10 @@ func Assemble(ctx context.Context, c *Conns, o AssembleOptions, pr Progress, say
 	return nil
 }
 
+// keepRuns is the number of addresses from which those that no place names any more are forgotten. Not at once:
+// a name may lose an address for a moment.
+const keepRuns = 4096
+
 // assembler remembers enough not to undo what remove-node does.
 type assembler struct {
 	AssembleOptions
@@ -91,6 +96,9 @@ func newAssembler(o AssembleOptions) *assembler {
 // next returns the next thing to do. If there is none, state says why.
 func (a *assembler) next(ctx context.Context, c *Conns) (plan *Plan, state string, err error) {
 	addrs := expandPlaces(ctx, a.Places)
+	if len(a.runs) > keepRuns {
+		maps.DeleteFunc(a.runs, func(addr, _ string) bool { return !slices.Contains(addrs, addr) })
+	}
 	states, runs := make([]*State, len(addrs)), make([]string, len(addrs))
 	each(len(addrs), func(i int) {
 		ctx, cancel := context.WithTimeout(ctx, overviewTimeout)
@@ -157,6 +165,7 @@ func (a *assembler) fill(ctx context.Context, c *Conns, member string) (plan *Pl
 	if err != nil {
 		return nil, "", err
 	}
+	maps.DeleteFunc(a.filled, func(id string, _ bool) bool { return st.Node(id) == nil })
 	if slices.ContainsFunc(st.Primaries(), func(p *Node) bool { return p.Slots.Empty() && !p.Failed() && !a.filled[p.ID] }) {
 		plan, err = PlanRebalance(ctx, c, member, RebalanceOptions{UseEmpty: true, Threshold: 2})
 		if err != nil || !plan.Empty() {

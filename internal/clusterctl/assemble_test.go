@@ -2,6 +2,7 @@ package clusterctl
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -37,6 +38,15 @@ func TestAssemble(t *testing.T) {
 	next("", "the cluster has 4 nodes")
 	w.Node(3).Leave()
 	next("", "the cluster has 3 nodes") // a node that was removed stays out
+
+	o.filled["gone"] = true
+	for i := range keepRuns {
+		o.runs[fmt.Sprint("gone:", i)] = "run"
+	}
+	next("", "the cluster has 3 nodes")
+	if len(o.runs) != 4 || o.filled["gone"] {
+		t.Errorf("it remembers %d addresses, and the ids %v", len(o.runs), o.filled)
+	}
 }
 
 func TestPlaces(t *testing.T) {
