@@ -75,6 +75,20 @@ func TestSurvey(t *testing.T) {
 	}
 }
 
+// A user who may read no key is told so, and the survey rests all the same.
+func TestSurveyOfDeniedKeys(t *testing.T) {
+	var s survey
+	s.begin(time.Now())
+	s.add(0, 2, []Key{{Key: "secret", denied: true}, {Key: "gone"}})
+	s.next, s.ended = len(s.order), time.Now()
+	if r := s.report(); r.Keys != 0 || r.Denied != 1 {
+		t.Errorf("%+v", r)
+	}
+	if s.begin(s.ended.Add(time.Second)); s.next == 0 {
+		t.Error("no rest after a round")
+	}
+}
+
 func TestClientGroups(t *testing.T) {
 	groups := map[[4]string]*ClientGroup{}
 	for _, line := range []string{

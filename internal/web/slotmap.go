@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/redis/go-redis/v9"
+
 	"github.com/redwingdb/redwing/internal/slots"
 )
 
@@ -53,6 +55,8 @@ type Key struct {
 	Type   string `json:"type"`
 	Slot   int    `json:"slot"`
 	Memory int64  `json:"memory_bytes"`
+
+	denied bool // the user may not measure it
 }
 
 // SlotKeys are the first keys of a slot.
@@ -111,6 +115,8 @@ func (r *reader) measure(ctx context.Context, addr string, keys []Key) error {
 	for i := range keys {
 		keys[i].Type, _ = replies[2*i].(string)
 		keys[i].Memory, _ = replies[2*i+1].(int64)
+		refusal, _ := replies[2*i+1].(error)
+		keys[i].denied = refusal != nil && redis.HasErrorPrefix(refusal, "NOPERM")
 	}
 	return nil
 }

@@ -21,10 +21,11 @@ const (
 // Survey is an estimate of what takes the memory. Each answer has seen more slots, until it has seen all of them.
 // After a rest it begins anew.
 type Survey struct {
-	Share   float64    `json:"share"`    // of the slots that the newest round has seen
-	Keys    int64      `json:"keys"`     // that were measured
-	Types   []TypeSize `json:"types"`    // largest first
-	Biggest []Key      `json:"key_list"` // largest first
+	Share   float64    `json:"share"`       // of the slots that the newest round has seen
+	Keys    int64      `json:"keys"`        // that were measured
+	Denied  int64      `json:"keys_denied"` // that the user may not measure; the estimate may be too low then
+	Types   []TypeSize `json:"types"`       // largest first
+	Biggest []Key      `json:"key_list"`    // largest first
 
 	bySlot []int64 // memory
 }
@@ -49,6 +50,7 @@ type survey struct {
 // round is one look at every slot.
 type round struct {
 	measured int64
+	denied   int64
 	types    map[string]*TypeSize
 	biggest  []Key
 }
@@ -63,6 +65,8 @@ func (s *survey) add(slot int, count int64, keys []Key) {
 	for i := range keys {
 		if keys[i].Memory > 0 {
 			seen++
+		} else if keys[i].denied {
+			s.now.denied++
 		}
 	}
 	if seen == 0 {
@@ -102,7 +106,7 @@ func (s *survey) begin(now time.Time) {
 	if s.order == nil {
 		s.order = rand.Perm(slots.Count)
 	}
-	if s.next == len(s.order) && (s.now.measured == 0 || now.Sub(s.ended) > surveyRests) {
+	if s.next == len(s.order) && (s.now.measured+s.now.denied == 0 || now.Sub(s.ended) > surveyRests) {
 		s.next, s.last, s.now = 0, s.now, round{}
 	}
 }
@@ -117,7 +121,7 @@ func (s *survey) report() *Survey {
 	} else if s.next > 0 {
 		whole = slots.Count / float64(s.next) // the slots come in random order, so the others are like those seen
 	}
-	out.Keys = from.measured
+	out.Keys, out.Denied = from.measured, from.denied
 	for _, t := range from.types {
 		out.Types = append(out.Types, TypeSize{t.Type, int64(whole * float64(t.Keys) / surveyUnit), int64(whole * float64(t.Memory))})
 	}

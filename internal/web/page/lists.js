@@ -42,11 +42,12 @@ export function memory(survey) {
     table(survey.types, [
       ['type', (t) => t.type], ['keys', (t) => short(t.keys), 'number'], ['memory', (t) => bytes(t.memory_bytes), 'number'],
       ['', (t) => bar(t.memory_bytes / all), 'bars'],
-    ], 'There are no keys.'),
+    ], survey.keys_denied ? 'No key was measured.' : 'There are no keys.'),
     survey.key_list.length ? table(survey.key_list.slice(0, 10), [
       ['biggest keys', (k) => k.key, 'name'], ['type', (k) => k.type], ['memory', (k) => bytes(k.memory_bytes), 'number'],
     ]) : null,
-    survey.keys ? h('p', { class: 'none' }, `Estimated from ${count(survey.keys, 'key')}.`) : null);
+    survey.keys ? h('p', { class: 'none' }, `Estimated from ${count(survey.keys, 'key')}.`) : null,
+    survey.keys_denied ? h('p', { class: 'none' }, `This user may not read ${count(survey.keys_denied, 'key')} of the sample.`) : null);
 }
 
 export function hotkeys(found) {
