@@ -92,6 +92,10 @@ func (m *memory) resident() int64 { return m.arenas.ActiveBytes + m.arenas.IdleB
 
 func ratio(a, b int64) float64 { return float64(a) / float64(max(b, 1)) }
 
+// rssOver returns the resident memory divided by bytes, but by 1 MiB at least, which an empty Redis uses. An empty
+// node counts no bytes, and a ratio of millions would ruin every graph that it is in.
+func (m *memory) rssOver(bytes int64) float64 { return ratio(m.rss, max(bytes, 1<<20)) }
+
 func (d *Deps) infoMemory(f *fields, _ *command.Ctx) {
 	m := d.memory()
 	st := m.arenas
@@ -120,9 +124,9 @@ func (d *Deps) infoMemory(f *fields, _ *command.Ctx) {
 	f.add("allocator_frag_bytes", m.active()-st.ArenaBytes)
 	f.addf("allocator_rss_ratio", "%.2f", ratio(m.resident(), m.active()))
 	f.add("allocator_rss_bytes", m.resident()-m.active())
-	f.addf("rss_overhead_ratio", "%.2f", ratio(m.rss, m.resident()))
+	f.addf("rss_overhead_ratio", "%.2f", m.rssOver(m.resident()))
 	f.add("rss_overhead_bytes", m.rss-m.resident())
-	f.addf("mem_fragmentation_ratio", "%.2f", ratio(m.rss, m.used))
+	f.addf("mem_fragmentation_ratio", "%.2f", m.rssOver(m.used))
 	f.add("mem_fragmentation_bytes", m.rss-m.used)
 	f.add("mem_not_counted_for_evict", m.exempt)
 	f.add("mem_replication_backlog", m.BacklogBytes)

@@ -131,9 +131,9 @@ func (d *Deps) memoryStats(c *command.Ctx) error {
 		"allocator-fragmentation.bytes", m.active()-st.ArenaBytes,
 		"allocator-rss.ratio", ratio(m.resident(), m.active()),
 		"allocator-rss.bytes", m.resident()-m.active(),
-		"rss-overhead.ratio", ratio(m.rss, m.resident()),
+		"rss-overhead.ratio", m.rssOver(m.resident()),
 		"rss-overhead.bytes", m.rss-m.resident(),
-		"fragmentation", ratio(m.rss, m.used),
+		"fragmentation", m.rssOver(m.used),
 		"fragmentation.bytes", m.rss-m.used,
 	)
 	return nil
@@ -195,8 +195,8 @@ func (d *Deps) memoryDoctor(c *command.Ctx) error {
 		"Fragmentation: blocks take up %.2f times their bytes in pages (%s lie free between them). CONFIG SET activedefrag yes moves them together.", ratio(m.active(), st.ArenaBytes), human(m.active()-st.ArenaBytes))
 	found(ratio(m.resident(), m.active()) > doctorFrag && m.resident()-m.active() > doctorFragBytes,
 		"Free pages: %s may be resident and hold nothing. They go back within a second, or at once with MEMORY PURGE.", human(m.resident()-m.active()))
-	found(ratio(m.rss, m.used) > doctorFrag && m.rss-m.used > doctorFragBytes,
-		"Resident memory: the process has %s, %.2f times what is in use; %s of it are Go heap.", human(m.rss), ratio(m.rss, m.used), human(m.heap))
+	found(m.rssOver(m.used) > doctorFrag && m.rss-m.used > doctorFragBytes,
+		"Resident memory: the process has %s, %.2f times what is in use; %s of it are Go heap.", human(m.rss), m.rssOver(m.used), human(m.heap))
 	found(m.ClientBytes/clients > doctorClientBytes,
 		"Client buffers: a connection holds %s on average. Look at CLIENT LIST for those that do not read their replies.", human(m.ClientBytes/clients))
 	found(m.ReplicaBytes > doctorFragBytes,

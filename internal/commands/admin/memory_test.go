@@ -2,6 +2,7 @@ package admin
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -127,6 +128,13 @@ func TestMemoryStats(t *testing.T) {
 		if name != "" && !strings.Contains(info, "\n"+name+":") && !strings.HasPrefix(name, "#") {
 			t.Errorf("INFO memory lacks %s", name)
 		}
+	}
+}
+
+func TestFragmentationOfEmptyNode(t *testing.T) {
+	info := newRig(t).do("INFO", "memory").Text
+	if absurd := regexp.MustCompile(`\w+_ratio:\d{5,}`).FindAllString(info, -1); absurd != nil {
+		t.Errorf("%q", absurd)
 	}
 }
 
