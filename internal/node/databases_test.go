@@ -91,6 +91,17 @@ func TestClusterDatabases(t *testing.T) {
 		script(x, "SELECT 0 -> OK", "GET "+a+" -> 0", "SELECT 2 -> OK", "GET "+b+" -> 3")
 	})
 
+	// redis-cli 7.0 and 8.0 move only the keys of database 0, and their fix then ends the move.
+	t.Run("keys that a tool has overlooked", func(t *testing.T) {
+		script(y, "CLUSTER SETSLOT "+slot+" IMPORTING "+source+" -> OK",
+			"SELECT 1 -> OK", "ASKING -> OK", "SET "+a+" 1 -> OK",
+			"CLUSTER SETSLOT "+slot+" STABLE -> -ERR Slot "+slot+" still has keys here in databases above 0: "+
+				"move them with valkey-cli --cluster fix, or delete them with CLUSTER FLUSHSLOT",
+			"CLUSTER FLUSHSLOT "+slot+" -> OK",
+			"CLUSTER SETSLOT "+slot+" STABLE -> OK",
+		)
+	})
+
 	t.Run("delete", func(t *testing.T) {
 		script(x, "SELECT 0 -> OK", "DEL "+a+" -> 1")
 		for _, c := range []struct{ want, command string }{

@@ -53,6 +53,9 @@ func (d *Deps) setSlot(c *command.Ctx) error {
 	mine := s.view.Owner(slot) == s.shard()
 	switch {
 	case command.Is(action, "stable") && len(args) == 0:
+		if !mine && s.shard().OpenSlotAt(slot) != nil && d.keysOverlooked(slot) {
+			return errKeysOverlooked(slot)
+		}
 		return d.change(c, func(ctx context.Context) error { return d.Control.CloseSlot(ctx, slot) })
 	case len(args) != 1:
 		return errSetSlotAction
@@ -70,6 +73,17 @@ func (d *Deps) setSlot(c *command.Ctx) error {
 		return d.bindSlot(c, s, slot, args[0])
 	}
 	return errSetSlotAction
+}
+
+// keysOverlooked reports whether this node has keys of a slot, but none in database 0. That is what
+// `redis-cli --cluster fix` (7.0, 8.0) leaves on the old owner before it sends STABLE: it knows no other
+// database. Without the mark nothing would tell of these keys, and no client could reach them.
+func (d *Deps) keysOverlooked(slot slots.Slot) bool {
+	return d.Keyspace.SlotLen(0, slot) == 0 && d.Keyspace.SlotKeys(slot) > 0
+}
+
+func errKeysOverlooked(slot slots.Slot) *resp.Error {
+	return resp.NewError(fmt.Sprintf("ERR Slot %d still has keys here in databases above 0: move them with valkey-cli --cluster fix, or delete them with CLUSTER FLUSHSLOT", slot))
 }
 
 func (d *Deps) openSlot(c *command.Ctx, s *localView, slot slots.Slot, state topology.OpenState, id []byte) error {
