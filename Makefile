@@ -15,7 +15,7 @@ WHOLE     := ./test/cluster ./test/ctl ./test/docs ./test/hostile ./test/memory 
 UNITS     = $$($(GO) list $(PACKAGES) | grep -vFx "$$($(GO) list $(WHOLE))")
 
 .DEFAULT_GOAL := build
-.PHONY: help build dev dev-down test test-long race lint fuzz bench bench-types bench-scripts bench-moves bench-faults bench-idle fmt image redis
+.PHONY: help build dev dev-down test test-long race lint fuzz bench bench-types bench-scripts bench-moves bench-faults bench-idle fmt image redis trivial
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## /  \1\t/' | expand -t 14
@@ -60,12 +60,11 @@ fuzz: ## run every fuzz target for FUZZTIME (default 10s)
 	  done; \
 	done
 
-bench: redis build ## compare bin/redwing with redis-server side by side, BENCH='-quick -only GET'
-	$(GO) build -o bin/trivial ./bench/trivial
+bench: redis build trivial ## compare bin/redwing with redis-server side by side, BENCH='-quick -only GET'
 	$(GO) run ./bench -trivial bin/trivial $(BENCH)
 
-bench-types: redis build ## compare what each type of value costs, BENCH='-quick -only CPU'
-	$(GO) run ./bench -types $(BENCH)
+bench-types: redis build trivial ## compare what each type of value costs, BENCH='-quick -only CPU'
+	$(GO) run ./bench -types -trivial bin/trivial $(BENCH)
 
 bench-scripts: redis build ## compare what Lua scripts cost, BENCH='-quick -only P16'
 	$(GO) run ./bench -scripts $(BENCH)
@@ -78,6 +77,10 @@ bench-moves: redis build ## compare how slots move, BENCH='-quick -only redis-cl
 
 bench-idle: redis build ## compare what servers cost that nobody uses, BENCH='-only cluster'
 	$(GO) run ./bench -idle $(BENCH)
+
+# A server that stores nothing shows what the machine costs.
+trivial:
+	$(GO) build -o bin/trivial ./bench/trivial
 
 # An image without a shell is built where the base cannot be had.
 BASE      ?= busybox:musl

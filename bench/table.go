@@ -42,7 +42,7 @@ type table struct {
 
 func newTable(s suite, o *options) *table {
 	t := &table{title: s.title, mode: s.mode, programs: o.programs()}
-	if o.trivial != "" && (s.mode == "plain" || s.mode == "always") {
+	if o.trivial != "" && !o.types && (s.mode == "plain" || s.mode == "always") {
 		t.programs = append(t.programs, program{"trivial", o.trivial})
 	}
 	for _, p := range t.programs[1:] {

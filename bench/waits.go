@@ -120,10 +120,22 @@ func compareMoveWaits(ctx context.Context, o *options, t *table) (err error) {
 const maxWaitRounds = 5
 
 // compareWaits lets each server do each chore once a round, in changing order and at half load.
-func compareWaits(ctx context.Context, o *options, t *table, servers []*server, key func() string, chores []chore) error {
+//
+// With -trivial, Redwing does each chore once more while the load goes to the trivial server. That one has nothing
+// to do with the chore, so its clients wait only for the machine.
+func compareWaits(ctx context.Context, o *options, t *table, servers []*server, key func() string, chores []chore) (err error) {
 	load, err := halfLoad(ctx, o, servers, key)
 	if err != nil {
 		return err
+	}
+	n := len(servers)
+	if o.trivial != "" {
+		trivial, stop, startErr := startAll(ctx, []program{{"trivial", o.trivial}}, "plain")
+		if startErr != nil {
+			return startErr
+		}
+		defer func() { err = errors.Join(err, stop()) }()
+		servers = slices.Concat(servers, trivial)
 	}
 	none := chore{name: fmt.Sprintf("%.0f requests a second", load.rate), run: func(int) error { return pauseFor(ctx, 2*time.Second) }}
 	var usual [][]float64 // p99.9 without a chore
@@ -131,7 +143,7 @@ func compareWaits(ctx context.Context, o *options, t *table, servers []*server, 
 		p50, p999, longest := make([][]float64, len(servers)), make([][]float64, len(servers)), make([][]float64, len(servers))
 		for range min(o.rounds, maxWaitRounds) {
 			for _, i := range rand.Perm(len(servers)) {
-				waits, err := c.measure(load, servers[i], i)
+				waits, err := c.measure(load, servers[i], i%n)
 				if err != nil {
 					return fmt.Errorf("%s, %s: %w", servers[i].name, c.name, err)
 				}
@@ -140,9 +152,15 @@ func compareWaits(ctx context.Context, o *options, t *table, servers []*server, 
 				longest[i] = append(longest[i], millis(waits[len(waits)-1]))
 			}
 		}
-		t.add(figure{c.name + ", median", "ms", "", p50})
-		t.add(figure{c.name + ", p99.9", "ms", "", p999})
-		t.add(figure{c.name + ", longest wait", "ms", "<= 5 ms", longest})
+		add := func(name, unit, target string, values [][]float64) {
+			t.add(figure{c.name + ", " + name, unit, target, values[:n]})
+			if len(values) > n {
+				t.add(figure{"  of a trivial server beside it", unit, "", values[n:]})
+			}
+		}
+		add("median", "ms", "", p50)
+		add("p99.9", "ms", "", p999)
+		add("longest wait", "ms", "<= 5 ms", longest)
 		if usual == nil {
 			usual = p999
 			continue
@@ -151,7 +169,7 @@ func compareWaits(ctx context.Context, o *options, t *table, servers []*server, 
 		for i := range over {
 			over[i] = median(p999[i]) / median(usual[i])
 		}
-		t.add(figure{c.name + ", p99.9 over the usual one", "", "<= 1.5", once(over...)})
+		add("p99.9 over the usual one", "", "<= 1.5", once(over...))
 	}
 	return nil
 }
