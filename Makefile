@@ -13,6 +13,7 @@ export GOFLAGS += -trimpath
 # that they run, which the cache of go test does not know: hence -count=1.
 WHOLE     := ./test/cluster ./test/ctl ./test/docs ./test/hostile ./test/memory ./test/replicas ./test/web
 UNITS     = $$($(GO) list $(PACKAGES) | grep -vFx "$$($(GO) list $(WHOLE))")
+AT_ONCE   ?= $$(($$(getconf _NPROCESSORS_ONLN) + 2))
 
 .DEFAULT_GOAL := build
 .PHONY: help build dev dev-down test test-long race lint fuzz bench bench-types bench-scripts bench-moves bench-faults bench-idle fmt image redis trivial
@@ -31,8 +32,9 @@ dev: build ## start a local cluster of 3 primaries and 3 replicas in the backgro
 dev-down: build ## stop the local cluster and remove its data
 	bin/clusterctl dev down
 
+# Many tests of the units wait, so more of them run at once than a small machine has processors.
 test: redis build ## run the tests (installs redis-server where it can)
-	$(GO) test -short -timeout 10m $(UNITS)
+	$(GO) test -short -timeout 10m -p $(AT_ONCE) $(UNITS)
 	$(GO) test -short -timeout 10m -count=1 -p 1 $(WHOLE)
 
 test-long: redis build ## run the tests with all their seeds and rounds

@@ -17,6 +17,7 @@ import (
 // TestCachesFollowTheCluster caches keys, and the absence of others, with rueidis as it is by default.
 // After each change of the cluster, every key is written by another client. Then no cache may keep an old value.
 func TestCachesFollowTheCluster(t *testing.T) {
+	sideBySide(t)
 	const keys = 400
 	cluster := start(t, 4)
 	cluster.create(t, 1)

@@ -17,6 +17,7 @@ import (
 // replica. Slots are moved, and a primary is added, gets its share, and is removed. After each
 // step every confirmed write must be readable.
 func TestRealClients(t *testing.T) {
+	sideBySide(t)
 	keys := 100_000
 	if testing.Short() {
 		keys = 20_000

@@ -25,6 +25,14 @@ var bin string
 
 func TestMain(m *testing.M) { os.Exit(realnode.Main(m, &bin, raced)) }
 
+// sideBySide lets a short test that measures no time run beside another one. Long rounds and the race detector
+// need the whole machine.
+func sideBySide(t *testing.T) {
+	if testing.Short() && !raced {
+		t.Parallel()
+	}
+}
+
 // process is a node.
 type process struct {
 	*realnode.Process

@@ -141,6 +141,7 @@ func (n nodes) killRedundant(t *testing.T, i int) (killed bool, why error) {
 // TestOutsiderBeforeEmpty kills a primary that went on alone, and restarts it without its data.
 // Its replica lacks only recent writes, so it takes over and keeps the rest.
 func TestOutsiderBeforeEmpty(t *testing.T) {
+	sideBySide(t)
 	n, l := startNetwork(t, 4)
 	clusterctl(t, n[0], append([]string{"create", "--yes", "--replicas", "1"}, l.addrs(n)...)...)
 	n.awaitHealthy(t)

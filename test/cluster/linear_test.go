@@ -300,6 +300,7 @@ func TestSyncWritesAreLinearizable(t *testing.T) { linearizable(t, false) }
 func TestSyncWritesSurviveOnDisks(t *testing.T) { linearizable(t, true) }
 
 func linearizable(t *testing.T, disks bool) {
+	sideBySide(t)
 	seed := *linearSeed
 	if seed == 0 {
 		seed = rand.Uint64()

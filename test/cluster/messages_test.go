@@ -12,6 +12,7 @@ import (
 // TestMessagesReachEveryNode checks that PUBLISH reaches subscribers on all nodes, and SPUBLISH
 // those of the slot's shard. A client that waits for a key gets MOVED when the slot leaves.
 func TestMessagesReachEveryNode(t *testing.T) {
+	sideBySide(t)
 	n := start(t, 4)
 	n.create(t, 1)
 	n.awaitHealthy(t)

@@ -92,6 +92,7 @@ func (c *stockCluster) ok(command, want string) {
 // TestStockTools: the tools of Redis and Valkey manage a cluster as they manage their own, and no key is
 // lost. Each tool takes the cluster over as the one before has left it.
 func TestStockTools(t *testing.T) {
+	sideBySide(t)
 	source := redistest.Start(t)
 	c := newStockCluster(t, start(t, 6), start(t, 1)[0])
 	for i, tool := range stockTools(t) {

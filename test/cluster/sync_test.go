@@ -18,6 +18,7 @@ import (
 // TestSyncWrites checks a cluster with synchronous writes: its in-sync sets are kept, it
 // continues without a dead copy and takes it in again, and it refuses writes before they run if too few copies are left. Acknowledged writes survive the death of the primary.
 func TestSyncWrites(t *testing.T) {
+	sideBySide(t)
 	n := start(t, 4)
 	n.create(t, 1)
 	if _, err := n[0].ask("CLIENT", "WRITE-CONCERN", "SYNC"); err == nil {
@@ -130,6 +131,7 @@ func (n nodes) get(key string) (value string, err error) {
 // TestSyncWritesOnDisk checks that with appendfsync always acknowledged writes survive the death
 // of all processes, and that a node which comes back is in sync at once.
 func TestSyncWritesOnDisk(t *testing.T) {
+	sideBySide(t)
 	n := start(t, 4, "--appendonly", "yes", "--appendfsync", "always")
 	n.create(t, 1)
 	n[0].must("CLUSTER", "WRITE-CONCERN", "SET", "sync-writes", "always")

@@ -85,6 +85,9 @@ func TestImportNoPause(t *testing.T) {
 		wantSame(t, contentOf(t, primaries...), contentOf(t, s.Addr()))
 	})
 	t.Run("writers do not stop", func(t *testing.T) {
+		if testing.Short() {
+			t.Skip("it waits for a timeout: 10 s")
+		}
 		stop := writers(t, open, 1, write)
 		defer stop()
 		_, pr, err := tryImport(t, d, 10*time.Second, clusterctl.ImportOptions{From: s.Addr(), NoPause: true, Flush: true, Samples: 50}, func(*said) {})

@@ -138,6 +138,9 @@ func TestRestoreGoesOn(t *testing.T) {
 		wantSame(t, contentOf(t, primaries...), want)
 	})
 	t.Run("written to by others", func(t *testing.T) {
+		if testing.Short() {
+			t.Skip("it waits twice for keys that might expire: 10 s")
+		}
 		flush()
 		killedRestore(t, d, dir, 2000)
 		c.Set(ctx, "s:7", "own", 0)
