@@ -1,6 +1,7 @@
 package node
 
 import (
+	"crypto/tls"
 	"fmt"
 	"io"
 	"net/http"
@@ -11,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redwingdb/redwing/internal/certs/certstest"
 	"github.com/redwingdb/redwing/test/realnode"
 )
 
@@ -104,4 +106,34 @@ func TestNewNodeSaysWhyItIsNotReady(t *testing.T) {
 	if status, text, err := fetch(port+1, "/readyz"); status != http.StatusServiceUnavailable || !strings.Contains(text, "in no cluster yet") {
 		t.Errorf("%d %q %v", status, text, err)
 	}
+}
+
+// Where all clients need a certificate, the page and /metrics do too. Probes do not.
+func TestHTTPNeedsCertificate(t *testing.T) {
+	a := certstest.New(t)
+	port, web := freePort(t), freePort(t)
+	r := start(t, tlsArgs(t, a, port, "--http-port", strconv.Itoa(web))...)
+	defer r.end()
+	with := a.Client("client")
+	without := with.Clone()
+	without.Certificates = nil
+	admin := dialTLS(t, port, with)
+	admin.await("set a 1", "+OK")
+	want := func(cfg *tls.Config, statuses ...int) {
+		t.Helper()
+		client := http.Client{Transport: &http.Transport{TLSClientConfig: cfg, DisableKeepAlives: true}}
+		for i, path := range []string{"/livez", "/metrics", "/api/status"} {
+			res, err := client.Get(fmt.Sprintf("https://127.0.0.1:%d%s", web, path))
+			if err != nil {
+				t.Fatal(err)
+			}
+			if res.Body.Close(); res.StatusCode != statuses[i] {
+				t.Errorf("%s: %s, want %d", path, res.Status, statuses[i])
+			}
+		}
+	}
+	want(with, 200, 200, 200)
+	want(without, 200, 403, 403)
+	admin.await("config set tls-auth-clients optional", "+OK")
+	want(without, 200, 200, 200)
 }

@@ -17,7 +17,10 @@ const webCloseTimeout = time.Second
 
 // buildWeb takes http-port and builds what answers there. It is served from Run on.
 func (n *Node) buildWeb() (err error) {
-	n.web = web.New(web.Options{Users: n.users, MayRun: n.mayRun, Protected: n.cfg.ProtectedMode.Get, Logger: n.log.Named("http")})
+	n.web = web.New(web.Options{
+		Users: n.users, MayRun: n.mayRun, Protected: n.cfg.ProtectedMode.Get, Logger: n.log.Named("http"),
+		NeedsCertificate: func() bool { return n.onlyTLS() && n.cfg.TLS.AuthClients.Get() == "yes" },
+	})
 	n.handleWeb()
 	n.handleMonitoring()
 	n.cfg.OnChange("http-port", func() error {
@@ -34,10 +37,13 @@ func (n *Node) buildWeb() (err error) {
 	return err
 }
 
+// onlyTLS reports whether clients have no other port than tls-port.
+func (n *Node) onlyTLS() bool { return n.cfg.Port.Get() == 0 && n.cfg.TLS.Port.Get() != 0 }
+
 // handleWeb hangs the handlers in.
 func (n *Node) handleWeb() {
 	o := web.PageOptions{Users: n.users, MayRun: n.mayRun, Cluster: n.cluster != nil, Seed: n.ownAddr, Logger: n.log.Named("page")}
-	if n.cfg.Port.Get() == 0 && n.cfg.TLS.Port.Get() != 0 {
+	if n.onlyTLS() {
 		o.TLS = n.certs.Dial
 	}
 	n.page = web.NewPage(o)

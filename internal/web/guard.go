@@ -9,7 +9,7 @@ import (
 	"github.com/redwingdb/redwing/internal/acl"
 )
 
-// Audience says who gets answers.
+// Audience says who gets answers. All but Anyone need a certificate if the clients of the node do.
 type Audience int
 
 const (
@@ -47,6 +47,9 @@ func (s *Server) guard(who Audience, h http.Handler) http.Handler {
 			http.Error(w, "pages of other origins get no answer", http.StatusForbidden)
 		case who == Anyone:
 			h.ServeHTTP(w, r)
+		case s.o.NeedsCertificate() && (r.TLS == nil || len(r.TLS.VerifiedChains) == 0):
+			// The page would lend the node's own certificate to whoever asks.
+			http.Error(w, "clients of this node need a certificate (tls-auth-clients)", http.StatusForbidden)
 		case s.o.Users.NeedsPassword():
 			s.guardByPassword(w, r, who, h)
 		case !local(r) && (who == People || s.o.Protected()):

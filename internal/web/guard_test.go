@@ -18,7 +18,7 @@ import (
 func newTestServer(denied ...string) *Server {
 	users := acl.NewUsers(acl.NewCatalog(nil))
 	return New(Options{
-		Users: users, Protected: func() bool { return true }, Logger: zap.NewNop(),
+		Users: users, Protected: func() bool { return true }, NeedsCertificate: func() bool { return false }, Logger: zap.NewNop(),
 		MayRun: func(_ *acl.User, args ...string) bool {
 			for _, d := range denied {
 				if strings.HasPrefix(strings.Join(args, " "), d) {

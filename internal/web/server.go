@@ -31,7 +31,9 @@ type Options struct {
 	MayRun func(user *acl.User, args ...string) bool
 	// Protected is protected-mode.
 	Protected func() bool
-	Logger    *zap.Logger
+	// NeedsCertificate reports whether the node lets in no client without a certificate.
+	NeedsCertificate func() bool
+	Logger           *zap.Logger
 }
 
 // Server answers HTTP on any number of listeners.
@@ -66,7 +68,7 @@ func (s *Server) Handle(pattern string, who Audience, h http.Handler) {
 }
 
 // Listen answers the connections of list from now on, and closes earlier listeners. If secure is not nil they
-// speak TLS with the settings that it returns. Browsers and probes need no certificate: they have passwords.
+// speak TLS with the settings that it returns. Probes have no certificate, so the guard asks for one, not the handshake.
 func (s *Server) Listen(list []net.Listener, secure func() *tls.Config) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -80,7 +82,9 @@ func (s *Server) Listen(list []net.Listener, secure func() *tls.Config) {
 		if secure != nil {
 			ln = tls.NewListener(ln, &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
 				cfg := secure().Clone()
-				cfg.ClientAuth = tls.NoClientCert
+				if cfg.ClientAuth = tls.NoClientCert; s.o.NeedsCertificate() {
+					cfg.ClientAuth = tls.VerifyClientCertIfGiven
+				}
 				return cfg, nil
 			}})
 		}
