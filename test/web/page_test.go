@@ -157,6 +157,19 @@ func TestPage(t *testing.T) {
 	b.await("document.documentElement.scrollWidth <= innerWidth")
 	b.do("a phone", chromedp.EmulateViewport(400, 800))
 	b.await("document.documentElement.scrollWidth <= 400")
+
+	// With a password the page asks for it by itself, and only once.
+	b.press("Log out default")
+	b.reads("#user", "Log in")
+	if err := c.Do(t.Context(), "ACL", "SETUSER", "default", ">secret").Err(); err != nil {
+		t.Fatal(err)
+	}
+	b.reads("#problem", "log in first")
+	b.await("document.querySelector('dialog').open && (window.closes = 0, document.querySelector('dialog').onclose = () => closes++)")
+	b.await("(document.querySelector('#health').textContent = 'old')")
+	b.keys("[name=password]", "secret\r")
+	b.await("scrollTo(0, 0) || document.querySelector('#health').textContent != 'old'")
+	b.await("closes == 1 && !document.querySelector('dialog').open && document.querySelector('#problem').hidden")
 }
 
 // picture saves what the browser shows for the docs.

@@ -17,7 +17,14 @@ function failed(panel, err) {
   const first = problems.values().next().value;
   $('#problem').hidden = !first;
   if (first) $('#problem').textContent = first instanceof TypeError || first.name === 'TimeoutError' ? 'This node does not answer.' : first.message;
-  if (first?.status === 401 && !$('#dialog').open) dialogs.login();
+  if (err?.status === 401) offerLogin();
+}
+
+/** A request from before a login may be refused after it, so the node is asked again. */
+async function offerLogin() {
+  if ($('#dialog').open) return;
+  const session = await dialogs.refreshSession().catch(() => null);
+  if (session && !session.logged_in && !$('#dialog').open) dialogs.login();
 }
 const warn = (err) => failed(document.body, err);
 
@@ -72,7 +79,7 @@ async function start() {
   const session = await dialogs.refreshSession();
   document.body.classList.toggle('plain', !session.cluster);
   document.title = `Redwing ${session.node}`;
-  dialogs.start(() => refresh());
+  dialogs.start(() => { problems.clear(); warn(null); refresh(); });
   slotmap.start(warn);
   $('#measure').addEventListener('click', measure);
   $('#failovers').addEventListener('change', () => cluster.events(now.events, $('#failovers').checked));

@@ -53,7 +53,7 @@ const field = (label, input) => h('label', null, label, input);
 
 export function login(then) {
   ask('Log in', [
-    h('p', null, 'Changes need an ACL user who may run their commands.', session.user && ` The user ${session.user} needs no password here.`),
+    h('p', null, 'Changes need an ACL user who may run their commands.', session.user && !session.logged_in && ` The user ${session.user} needs no password here.`),
     field('User', h('input', { name: 'user', value: 'default', autocomplete: 'username', autocapitalize: 'off', spellcheck: 'false' })),
     field('Password', h('input', { name: 'password', type: 'password', autocomplete: 'current-password' })),
   ], 'Log in', async (form) => {
