@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/redwingdb/redwing/internal/slots"
 )
 
 // Diagnosis is what one check of the doctor has found. Severity is "ok", "skipped", "warning" or "error".
@@ -46,7 +44,7 @@ type patient struct {
 // hotSlot is the slot on which a primary spends most time.
 type hotSlot struct {
 	measured     bool // the primary counts the time of each slot
-	slot         int64
+	slot         int
 	spent, total time.Duration // on this slot, and on all
 }
 
@@ -146,22 +144,12 @@ func (c *Conns) examine(ctx context.Context, n *Node) *patient {
 
 // hottest returns the slot on which the node has spent most time, if it measures slots.
 func (c *Conns) hottest(ctx context.Context, addr string) (top hotSlot) {
-	reply, err := c.Do(ctx, addr, "CLUSTER", "SLOT-STATS", "ORDERBY", "CPU-USEC", "LIMIT", slots.Count)
-	list, ok := reply.([]any)
-	if err != nil || !ok {
-		return hotSlot{}
-	}
-	for _, entry := range list {
-		pair, ok := entry.([]any)
-		if !ok || len(pair) != 2 {
-			continue
-		}
-		stats, _ := pair[1].(map[any]any)
-		usec, ok := stats["cpu-usec"].(int64)
+	reply, _ := c.Do(ctx, addr, "CLUSTER", "SLOT-STATS", "PACKED", "cpu-usec") // no answer: not measured
+	for slot, usec := range UnpackSlotStats(reply) {
 		spent := time.Duration(usec) * time.Microsecond
-		top.measured, top.total = top.measured || ok, top.total+spent
+		top.measured, top.total = true, top.total+spent
 		if spent > top.spent {
-			top.spent, top.slot = spent, number(fmt.Sprint(pair[0]))
+			top.spent, top.slot = spent, slot
 		}
 	}
 	return top

@@ -2,12 +2,11 @@ package web
 
 import (
 	"context"
-	"encoding/binary"
 	"fmt"
-	"strings"
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redwingdb/redwing/internal/clusterctl"
 	"github.com/redwingdb/redwing/internal/slots"
 )
 
@@ -33,17 +32,11 @@ func (r *reader) slotValues(ctx context.Context, metric string) (*SlotValues, er
 	}
 	out := &SlotValues{Metric: metric}
 	for _, reply := range replies {
-		text, _ := reply.(string)
-		if text != "" && out.Values == nil {
-			out.Values = make([]int64, slots.Count)
-		}
-		packed := strings.NewReader(text)
-		for slot := range out.Values {
-			n, err := binary.ReadUvarint(packed)
-			if err != nil {
-				break // the node does not measure it, or has not answered
+		for slot, n := range clusterctl.UnpackSlotStats(reply) {
+			if out.Values == nil {
+				out.Values = make([]int64, slots.Count)
 			}
-			out.Values[slot] += int64(n)
+			out.Values[slot] += n
 		}
 	}
 	return out, nil
