@@ -25,6 +25,7 @@ type Node struct {
 // Latency says how long the calls of a command took.
 type Latency struct {
 	Command string
+	Micros  float64 // of the calls in Buckets; INFO also has those of times without latency-tracking
 	// Buckets ascend, and the last one has all calls. Empty ones must be there too: Prometheus can add up the
 	// histograms of several nodes only if they have the same buckets.
 	Buckets []Bucket
@@ -116,6 +117,6 @@ func (t *translation) addHistogram(l Latency) {
 		calls = float64(b.Calls)
 		t.add(n, "_bucket", calls, "cmd", l.Command, "le", bound)
 	}
-	t.add(n, "_sum", parseList(t.fields["cmdstat_"+l.Command])["usec"], "cmd", l.Command)
+	t.add(n, "_sum", l.Micros, "cmd", l.Command)
 	t.add(n, "_count", calls, "cmd", l.Command)
 }

@@ -22,7 +22,7 @@ const info = "# Server\r\nredwing_version:1\r\ngo_version:go1\r\nuptime_in_secon
 func example() []byte {
 	return Append(nil, &Node{
 		Info: info, ClusterInfo: "cluster_state:ok\r\nredwing_data_losses:32\r\nredwing_bus_dropped_late:4\r\n", Now: time.Unix(100, 0),
-		Latencies: []Latency{{"config|get", []Bucket{{1, 0}, {2, 1}, {4, 2}}}},
+		Latencies: []Latency{{"config|get", 5, []Bucket{{1, 0}, {2, 1}, {4, 2}}}},
 		Spikes:    []Spike{{Event: `a"b`, At: time.Unix(50, 0), Took: time.Second}},
 		Raft:      &Raft{Leader: true, Term: 5, Lease: 500 * time.Millisecond},
 	})
@@ -40,7 +40,7 @@ func TestAppend(t *testing.T) {
 			`redis_latency_percentiles_usec_sum{cmd="config|get"} 3e+06` + "\n" + `redis_latency_percentiles_usec_count{cmd="config|get"} 2` + "\n",
 		`redis_commands_latencies_usec_bucket{cmd="config|get",le="1"} 0` + "\n" + `redis_commands_latencies_usec_bucket{cmd="config|get",le="2"} 1` + "\n" +
 			`redis_commands_latencies_usec_bucket{cmd="config|get",le="+Inf"} 2` + "\n" +
-			`redis_commands_latencies_usec_sum{cmd="config|get"} 3e+06` + "\n" + `redis_commands_latencies_usec_count{cmd="config|get"} 2` + "\n",
+			`redis_commands_latencies_usec_sum{cmd="config|get"} 5` + "\n" + `redis_commands_latencies_usec_count{cmd="config|get"} 2` + "\n",
 		`redwing_replica_lag_bytes{slave_ip="::1",slave_port="7001",slave_state="online"} 10` + "\n",
 		`redis_db_avg_ttl_seconds{db="db0"} 1.5` + "\n",
 		"redwing_data_losses_total 1\n",

@@ -33,7 +33,7 @@ func (n *Node) serveMetrics(w http.ResponseWriter, _ *http.Request) {
 		}
 	}
 	n.server.EachLatency(nil, func(spec *command.Spec, d *observe.Distribution) {
-		l := metrics.Latency{Command: spec.FullName()}
+		l := metrics.Latency{Command: spec.FullName(), Micros: d.Nanos() / 1000}
 		d.EachPower(func(micros int64, calls uint64) {
 			l.Buckets = append(l.Buckets, metrics.Bucket{Micros: micros, Calls: calls})
 		})

@@ -74,6 +74,16 @@ func (d *Distribution) Percentile(percent float64) int64 {
 	return 0
 }
 
+// Nanos returns the time of all calls. It is exact to 3 %, or 8 ns a call. No call counts for more than a second.
+func (d *Distribution) Nanos() (sum float64) {
+	from := int64(0)
+	for i, n := range d.counts {
+		sum += float64(n) * float64(from+bucketEnd(i)) / 2
+		from = bucketEnd(i)
+	}
+	return sum
+}
+
 // EachPower calls f for 1024 ns and every power of two after it: how many calls took less. micros is Redis'
 // name for that time (1, 2, 4, 8, 16, 33, 66 and so on), whose buckets end a 128th later. The last one, about a
 // second, also has the calls that took longer.

@@ -42,6 +42,9 @@ func TestDistribution(t *testing.T) {
 			t.Errorf("percentile %g: %d ns", want.percent, got)
 		}
 	}
+	if share := d.Nanos() / (50*900 + 49*3000 + 1_000_000); share < 0.97 || share > 1.03 {
+		t.Errorf("%.0f ns in all", d.Nanos())
+	}
 	below := map[int64]uint64{}
 	d.EachPower(func(micros int64, calls uint64) { below[micros] = calls })
 	for micros, want := range map[int64]uint64{1: 50, 2: 50, 4: 99, 33: 99, 528: 99, 1056: 100, 1082130: 100} {
