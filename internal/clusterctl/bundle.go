@@ -41,7 +41,7 @@ addresses, names of hosts and files, and settings.
 func Bundle(ctx context.Context, c *Conns, seed string, w io.Writer) (files []string, err error) {
 	zipped := gzip.NewWriter(w)
 	archive := tar.NewWriter(zipped)
-	now := time.Now()
+	now := time.Now().Truncate(time.Second) // tar would round it, and then warn of times in the future
 	add := func(name string, text []byte) error {
 		files = append(files, name)
 		if err := archive.WriteHeader(&tar.Header{Name: path.Join("redwing-support", name), Mode: 0o600, Size: int64(len(text)), ModTime: now}); err != nil {
