@@ -212,8 +212,10 @@ func (r *Report) checkNode(ctx context.Context, c *Conns, st *State, n *Node) {
 		r.errorf(n.Addr, "answers, but the cluster considers it failed (%s)", strings.Join(n.Flags, ","))
 	}
 	r.compareViews(n, own, st)
-	for _, open := range own.Node(own.Self).Open { // only the node itself shows them
-		r.warnf(n.Addr, "has a half-open slot %s", open)
+	if self := own.Node(own.Self); self.IsPrimary() { // only the node itself shows them; replicas repeat their primary
+		for _, open := range self.Open {
+			r.warnf(n.Addr, "has a half-open slot %s: unless a tool moves it now, run redis-cli --cluster fix", open)
+		}
 	}
 	info, err := c.Fields(ctx, n.Addr, "CLUSTER", "INFO")
 	if err != nil {
