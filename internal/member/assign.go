@@ -152,6 +152,7 @@ func (c *Cluster) cede(ctx context.Context, e topology.AssignSlots, set slots.Se
 			return err
 		}
 	}
+	c.o.Holds.Undecide(hold, &set) // until the new owner knows, it would send clients back
 	err := c.propose(ctx, e)
 	if err == nil || topology.IsRefusal(err) {
 		c.o.Holds.Lower(hold)

@@ -264,5 +264,10 @@ func (h *Holds) Raise(name string, set *slots.Set, hold slots.Hold, ks *engine.K
 	ks.Unlock(mask)
 }
 
+// Undecide makes the hold of name one of slots that change their owner now: clients are not redirected either.
+func (h *Holds) Undecide(name string, set *slots.Set) {
+	h.set(name, set, slots.HoldAll, undecidedSlots)
+}
+
 // Lower ends the hold of name and wakes the commands that waited for it.
 func (h *Holds) Lower(name string) { h.set(name, &slots.Set{}, slots.HoldNone, ownedSlots) }

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/redwingdb/redwing/internal/disk"
 	"github.com/redwingdb/redwing/internal/redistest"
@@ -50,6 +51,44 @@ func TestReshardByKeys(t *testing.T) {
 		from.end()
 		to.end()
 	})
+}
+
+// TestSetSlotRedirectsOnce: the old owner sends no client to the new one before that knows of it. It would
+// send the client back, and clients give up after a few redirections.
+func TestSetSlotRedirectsOnce(t *testing.T) {
+	const first = slots.Count - 50
+	from, to := twoShards(t, slots.Count-1) // the voter applies each entry first
+	target := to.n.cluster.Self()
+	admin, client := from.dial(), from.dial()
+	for slot := slots.Slot(first); slot < slots.Count-1; slot++ {
+		key := keyIn(slot)
+		from.awaitReply("EXISTS "+key, ":0")
+		given, began := make(chan string), time.Now()
+		go func() { given <- admin.Do("CLUSTER", "SETSLOT", strconv.Itoa(int(slot)), "NODE", string(target)) }()
+		for time.Since(began) < time.Minute {
+			if strings.HasPrefix(client.Do("EXISTS", key), "-MOVED") {
+				break
+			}
+		}
+		// It waits for half a second at most.
+		if to.n.cluster.View().Owner(slot).Primary != target && time.Since(began) < 500*time.Millisecond {
+			t.Errorf("slot %d: a client was redirected too early", slot)
+		}
+		if got := <-given; got != "OK" {
+			t.Fatal(got)
+		}
+	}
+	to.end()
+	from.end()
+}
+
+// keyIn returns a key of a slot.
+func keyIn(slot slots.Slot) string {
+	for i := 0; ; i++ {
+		if key := strconv.Itoa(i); slots.Of([]byte(key)) == slot {
+			return key
+		}
+	}
 }
 
 // TestSetSlotFormsCluster: SETSLOT NODE assigns slots, as ADDSLOTS does.
