@@ -56,7 +56,7 @@ eventually() {
 
 listens() { (: < "/dev/tcp/${1/:/\/}"); }
 prints() { [[ $("${@:2}" | tee /dev/stderr) = *"$1"* ]]; } # prints TEXT COMMAND...
-healthy() { eventually prints "healthy: $2 nodes" clusterctl -a "$1" check; }
+healthy() { eventually eval "clusterctl -a $1 check | tee /dev/stderr | grep '^healthy: $2 nodes'"; }
 
 # server PROGRAM ADDRESS [ARGUMENT...] starts a server with its data in /data/ADDRESS.
 declare -A pids
