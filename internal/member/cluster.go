@@ -309,6 +309,14 @@ func (c *Cluster) moves(m *migration.Mover) func(context.Context) error {
 	}
 }
 
+// dataTerm is migration.Options.DataTerm.
+func (c *Cluster) dataTerm() uint64 {
+	if c.o.Loading() {
+		return 0 // the stages of a file are not complete
+	}
+	return c.data.Replication.Identity().Term
+}
+
 // enter starts what runs under the node's current id.
 func (c *Cluster) enter(ctx context.Context) error {
 	o := &c.o
@@ -327,7 +335,7 @@ func (c *Cluster) enter(ctx context.Context) error {
 		Dial: func(ctx context.Context, node topology.NodeID) (net.Conn, error) {
 			return c.bus.Dial(ctx, bus.ProtoMove, string(node))
 		},
-		Replicas:      c.copies(),
+		Replicas: c.copies(), DataTerm: c.dataTerm,
 		WaitConfirmed: c.sync.settled, Refuses: c.data.RefusesWrites,
 		OnSlotsLeft: o.Observers.SlotsLeft, NodeTimeout: c.nodeTimeout, Logger: o.Logger,
 		RateBytes: o.Config.MoveRateBytes.Get, Dir: o.Config.Dir.Get,

@@ -167,8 +167,10 @@ type testNode struct {
 	cancel    context.CancelFunc
 	ended     chan struct{}
 	fullSyncs atomic.Uint64
-	left      atomic.Int64 // slots that OnSlotsLeft was told
-	acks      atomic.Int64 // offset that the replica of this node has applied
+	term      atomic.Uint64 // of the stream that it follows
+	draining  atomic.Bool   // it has not taken the data over yet, although the View says so
+	left      atomic.Int64  // slots that OnSlotsLeft was told
+	acks      atomic.Int64  // offset that the replica of this node has applied
 	replica   atomic.Pointer[testNode]
 	unlink    func() // stops following the current primary, and waits for that; nil: follows none
 	rate      atomic.Int64
@@ -285,7 +287,7 @@ func (n *testNode) start() {
 	var err error
 	n.mover, err = New(Options{
 		Self: n.id, Run: n.run, Keyspace: n.ks, Log: n.elog, Table: n.table, Staging: n.staging, Holds: n.holds,
-		Topology: n.tlog, Dial: n.dial, Replicas: n, OnSlotsLeft: func(set *slots.Set) { n.left.Add(int64(set.Len())) },
+		Topology: n.tlog, Dial: n.dial, DataTerm: n.dataTerm, Replicas: n, OnSlotsLeft: func(set *slots.Set) { n.left.Add(int64(set.Len())) },
 		NodeTimeout: func() time.Duration { return testNodeTimeout }, RateBytes: n.rate.Load,
 		Refuses: func() error {
 			if n.refuses == nil {
@@ -327,6 +329,13 @@ func (n *testNode) start() {
 			}()
 		}
 	}()
+}
+
+func (n *testNode) dataTerm() uint64 {
+	if s := n.tlog.View().ShardOf(n.id); s != nil && s.Primary == n.id && !n.draining.Load() {
+		return s.Term
+	}
+	return n.term.Load()
 }
 
 func (n *testNode) keep(conn net.Conn) {
@@ -404,6 +413,7 @@ func (c *testCluster) replicate(p, r *testNode) {
 	r.ks.FlushStaged()
 	r.ks.Disown(all)
 	r.staging.Reset()
+	r.term.Store(c.log.newest.Load().ShardOf(p.id).Term)
 	var reader *effects.Reader
 	snap, err := p.ks.Snapshot(engine.SnapshotOptions{DB: -1, AtPoint: func() {
 		p.fullSyncs.Add(1)

@@ -516,30 +516,52 @@ func TestReplicaWithAnOldView(t *testing.T) {
 	m.verify(t, c.log.newest.Load(), map[topology.ShardID][]*testNode{shardA: {a1, a2}, shardB: {b2}})
 }
 
-// A full sync empties the hidden database, but the stage's name may stay. That stage must
-// not hold its slots for ever, and a promoted replica must not lose their keys.
-func TestLeftoverStageAfterFullSync(t *testing.T) {
+// A stage whose move the View knows to be committed keeps its empty slots as long as the stream may bring their
+// records. It must not hold them for ever, and a promoted replica must not lose their keys.
+func TestStageOfCommittedMove(t *testing.T) {
 	c, a1, a2, b1, b2 := newCluster(t)
 	m := load(t, a1, 2000)
-	job, err := a1.mover.Begin(context.Background(), shardA, shardB, lowSlots(8000))
+	set := lowSlots(8000)
+	job, err := a1.mover.Begin(context.Background(), shardA, shardB, set)
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.settled(t, job, topology.MoveCommitted, a1, b1)
+	c.settled(t, job, topology.MoveCommitted, a1, b1, b2)
 	mv := c.move(job)
-	set := lowSlots(8000)
-	leave := func(n *testNode) {
+	begin := func(n *testNode) {
 		all := n.ks.AllShards()
 		n.ks.Lock(all)
 		defer n.ks.Unlock(all)
 		n.staging.begin(Tag{mv.Job, mv.Attempt, mv.SourceTerm, mv.TargetTerm}, "9.9", &set)
 	}
-	leave(b2)
-	eventually(t, "the replica lets go", func() bool { return len(b2.staging.all()) == 0 })
-	leave(b2)
+	keeps := func(why string) {
+		t.Helper()
+		b2.mover.reconcile(context.Background(), b2.tlog.View())
+		if left, _ := b2.staging.remaining("9.9"); left != set {
+			t.Fatalf("%s, but %d slots of its stage are left", why, left.Len())
+		}
+	}
+	letsGo := func(who string) {
+		t.Helper()
+		eventually(t, who+" lets go", func() bool { return !b2.staging.Busy() })
+	}
+	begin(b2)
+	keeps("the replica lags")
+	begin(b1)
+	letsGo("told by its primary, the replica")
+
+	begin(b2)
+	b2.term.Add(1)
+	letsGo("in the stream of a later primary, the replica")
+	b2.term.Store(mv.TargetTerm)
+
+	begin(b2)
+	b2.draining.Store(true)
 	c.failover(shardB, b1, b2)
 	c.settled(t, job, topology.MoveCommitted, b2)
-	eventually(t, "the successor lets go", func() bool { return len(b2.staging.all()) == 0 })
+	keeps("the successor still applies the stream")
+	b2.draining.Store(false)
+	letsGo("the successor")
 	m.verify(t, c.log.newest.Load(), map[topology.ShardID][]*testNode{shardA: {a1, a2}, shardB: {b2}})
 }
 

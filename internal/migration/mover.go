@@ -103,13 +103,13 @@ func (m *Mover) Run(ctx context.Context) error {
 		m.wg.Wait()
 	}()
 	for {
-		m.reconcile(ctx, m.o.Topology.View())
 		var again <-chan time.Time
-		if len(m.o.Staging.all()) > 0 { // a full sync may empty a stage without a new View
-			again = time.After(time.Second)
+		if soon := m.reconcile(ctx, m.o.Topology.View()); soon != 0 {
+			again = time.After(soon)
 		}
 		select {
 		case <-m.wake:
+		case <-m.o.Staging.began:
 		case <-again:
 		case <-ctx.Done():
 			return nil
@@ -159,9 +159,9 @@ func (m *Mover) spawnLocked(f func(ctx context.Context)) bool {
 }
 
 // reconcile starts the open jobs whose source is this run, and finishes what former
-// primaries have left.
-func (m *Mover) reconcile(ctx context.Context, v *topology.View) {
-	m.sweep(v)
+// primaries have left. It returns what sweep does.
+func (m *Mover) reconcile(ctx context.Context, v *topology.View) (again time.Duration) {
+	again = m.sweep(v)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for i := range v.Moves {
@@ -175,6 +175,7 @@ func (m *Mover) reconcile(ctx context.Context, v *topology.View) {
 			s.facts.put(s.factsIn(m.newestLocked()))
 		}
 	}
+	return again
 }
 
 // newestLocked returns the newest View. A new job starts with it and gets all later ones

@@ -54,6 +54,9 @@ type Options struct {
 	Topology TopologyLog
 	// Dial opens a connection of the bus' protocol "move" to a node.
 	Dial func(ctx context.Context, node topology.NodeID) (net.Conn, error)
+	// DataTerm returns the term that this node's data have reached: on a replica that of the last effect
+	// that it has applied, on a primary its own, once it has taken the data over. It may lag the View.
+	DataTerm func() uint64
 	// Replicas of this node's shard. nil: it never has any.
 	Replicas Replicas
 	// WaitConfirmed returns once every reply that waits for the confirmation of a write is
@@ -91,6 +94,7 @@ func (o *Options) Validate() error {
 	need(o.Holds != nil, "Holds")
 	need(o.Topology != nil, "Topology")
 	need(o.Dial != nil, "Dial")
+	need(o.DataTerm != nil, "DataTerm")
 	return errors.Join(errs...)
 }
 

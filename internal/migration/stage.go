@@ -26,6 +26,7 @@ type Staging struct {
 	// lastName counts the stages that this process has named as a primary. No other run has
 	// the same term as primary, so term and count make a unique name.
 	lastName atomic.Uint64
+	began    chan struct{} // capacity 1: there is a new stage
 
 	mu struct {
 		sync.Mutex
@@ -42,7 +43,7 @@ type stage struct {
 
 // NewStaging returns the staging area of ks, in which nothing is staged yet.
 func NewStaging(ks *engine.Keyspace, holds *Holds) *Staging {
-	s := &Staging{ks: ks, holds: holds}
+	s := &Staging{ks: ks, holds: holds, began: make(chan struct{}, 1)}
 	s.mu.stages = map[string]*stage{}
 	return s
 }
@@ -152,6 +153,10 @@ func (s *Staging) begin(tag Tag, name string, set *slots.Set) {
 	if st == nil {
 		st = &stage{tag: tag, name: name}
 		s.mu.stages[name] = st
+		select {
+		case s.began <- struct{}{}:
+		default:
+		}
 	}
 	st.slots.Union(set)
 	now := st.slots

@@ -1,23 +1,35 @@
 package migration
 
 import (
+	"time"
+
 	"go.uber.org/zap"
 
 	"github.com/redwingdb/redwing/internal/slots"
 	"github.com/redwingdb/redwing/internal/topology"
 )
 
+// How soon a sweep is repeated. The data change without a new View.
+const (
+	sweepStagesAgain   = time.Second
+	sweepPromotedAgain = 5 * time.Millisecond
+)
+
 // sweep finishes what former primaries have left. On a primary it attaches a replicated
 // stage if its attempt has won, drops it if not, and drops slots that have left by a
 // committed move. A stage is held until then, so a promoted replica serves none of its
 // slots too early. On a replica the stream attaches and drops stages. There sweep drops
-// those that the stream will never name again.
-func (m *Mover) sweep(v *topology.View) {
+// those that the stream will never name again. It returns how soon it is to be repeated, 0: at the
+// next View or stage.
+func (m *Mover) sweep(v *topology.View) (again time.Duration) {
 	shard := v.ShardOf(m.o.Self)
 	if shard == nil {
-		return
+		return 0
 	}
 	primary := v.IsPrimary(m.o.Self, m.o.Run)
+	if primary && m.o.DataTerm() < shard.Term {
+		return sweepPromotedAgain // it still applies what its predecessor has sent
+	}
 	for _, st := range m.o.Staging.all() {
 		m.mu.Lock()
 		t := m.mu.targets[st.tag.Job]
@@ -31,9 +43,17 @@ func (m *Mover) sweep(v *topology.View) {
 			m.resolveOnReplica(v, shard, &st)
 		}
 	}
-	if !primary {
-		return
+	if primary {
+		m.dropLeftSlots(v, shard)
 	}
+	if m.o.Staging.Busy() {
+		return sweepStagesAgain
+	}
+	return 0
+}
+
+// dropLeftSlots drops slots that a former primary has moved away and not dropped.
+func (m *Mover) dropLeftSlots(v *topology.View, shard *topology.Shard) {
 	for i := range v.Moves {
 		mv := &v.Moves[i]
 		if mv.State != topology.MoveCommitted || mv.Source != shard.ID {
@@ -84,16 +104,17 @@ func (m *Mover) resolveOnPrimary(v *topology.View, shard *topology.Shard, st *st
 		// It is unknown which replicas have the stage, so all records are sent again.
 		m.attach(st.tag, st.name, nil, 0)
 		m.log.Info("attached slots that a former primary has staged", zap.String("job", st.tag.Job), zap.Int("slots", st.slots.Len()))
-		return
 	}
+	// If it has won, this releases the slots without keys at the replicas.
 	if err := m.newStager().run(firstSlot(&st.slots), subDrop, []byte(st.name)); err != nil {
 		m.log.Error("could not drop staged slots", zap.String("job", st.tag.Job), zap.Error(err))
 	}
 }
 
-// resolveOnReplica drops a stage that will never be attached. If the attempt has won, it
-// releases the slots without staged keys: their ATTACH would do nothing, or a full sync has
-// brought their data.
+// resolveOnReplica drops a stage that will never be attached. If the attempt has won, the
+// records may still be on their way: the View overtakes the stream of a replica that lags. Only
+// when the stream is that of a later primary are the slots without staged keys known to stay so,
+// and released. That primary may not know the stage.
 func (m *Mover) resolveOnReplica(v *topology.View, shard *topology.Shard, st *stage) {
 	switch {
 	case st.lost(v):
@@ -101,7 +122,7 @@ func (m *Mover) resolveOnReplica(v *topology.View, shard *topology.Shard, st *st
 		m.o.Keyspace.Lock(mask)
 		m.o.Staging.drop(st.name)
 		m.o.Keyspace.Unlock(mask)
-	case st.won(v, shard):
+	case st.won(v, shard) && m.o.DataTerm() > st.tag.TargetTerm:
 		bare := m.emptySlots(st)
 		m.o.Staging.releaseEmpty(st.name, &bare)
 	}

@@ -3,11 +3,15 @@ package ctl
 import (
 	"bufio"
 	"context"
+	"fmt"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/redwingdb/redwing/test/realnode"
 )
 
 func TestReshardAndRebalance(t *testing.T) {
@@ -89,6 +93,36 @@ func TestCancel(t *testing.T) {
 	if got := d.members()[d.addr(0)].Slots; got != 8192 {
 		t.Errorf("the source owns %d slots", got)
 	}
+}
+
+// A replica of the target that hangs during a move learns of its end before it has the keys. It must still get them.
+func TestReplicaHangsDuringMove(t *testing.T) {
+	t.Parallel()
+	d := newDev(t, 3, 1, 0)
+	d.up()
+	c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{d.addr(0)}, Protocol: 2, DisableIdentity: true})
+	defer c.Close()
+	populate(t, c, 30000)
+	stand := d.replicaOf(1)
+	d.signal(stand, syscall.SIGSTOP)
+	defer d.signal(stand, syscall.SIGCONT)
+	d.ctl("reshard", "--from", d.addr(0), "--to", d.addr(1), "--slots", "5000", "--yes").want(t, 0)
+	d.signal(stand, syscall.SIGCONT)
+	realnode.Eventually(t, 30*time.Second, func() error {
+		var keys [2]int64
+		for i, node := range []int{1, stand} {
+			if err := ask(d.addr(node), func(c *redis.Client) (err error) {
+				keys[i], err = c.DBSize(t.Context()).Result()
+				return err
+			}); err != nil {
+				return err
+			}
+		}
+		if keys[0] != keys[1] {
+			return fmt.Errorf("the primary has %d keys, its replica %d", keys[0], keys[1])
+		}
+		return nil
+	})
 }
 
 // replicaOf returns the index of the replica of node i.
