@@ -3,12 +3,16 @@ package replication
 import (
 	"bufio"
 	"context"
+	"crypto/tls"
+	"errors"
 	"fmt"
 	"net"
+	"os"
 	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"go.uber.org/zap"
@@ -231,6 +235,12 @@ func (t *timedReader) Read(b []byte) (int, error) {
 		}
 	}
 	n, err := t.conn.Read(b)
+	// On a busy machine the short deadline may pass before the socket is read at all.
+	for n == 0 && errors.Is(err, os.ErrDeadlineExceeded) && t.l.drainPause.Load() != 0 && hasInput(t.conn) {
+		if err = t.conn.SetReadDeadline(time.Now().Add(drainNext)); err == nil {
+			n, err = t.conn.Read(b)
+		}
+	}
 	if n > 0 {
 		t.l.drainPause.CompareAndSwap(int64(drainFirst), int64(drainNext))
 		t.l.r.stats.InBytes.Add(int64(n))
@@ -384,4 +394,24 @@ func (r *Replication) setLinkUpLocked(term uint64) {
 	r.mu.data.linkedTerm = max(r.mu.data.linkedTerm, term)
 	r.lastByteAt.Store(r.mono())
 	r.linkUp.Store(true)
+}
+
+// hasInput reports whether bytes have arrived at the socket of conn that nobody has read.
+func hasInput(conn net.Conn) bool {
+	if secure, ok := conn.(*tls.Conn); ok {
+		conn = secure.NetConn()
+	}
+	socket, ok := conn.(syscall.Conn)
+	if !ok {
+		return false
+	}
+	raw, err := socket.SyscallConn()
+	if err != nil {
+		return false
+	}
+	n := 0
+	_ = raw.Control(func(fd uintptr) { // a closed socket has none
+		n, _, _ = syscall.Recvfrom(int(fd), make([]byte, 1), syscall.MSG_PEEK|syscall.MSG_DONTWAIT)
+	})
+	return n > 0
 }

@@ -6,9 +6,11 @@ import (
 	"maps"
 	"math"
 	"math/rand/v2"
+	"net"
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -409,14 +411,23 @@ func TestPromotionAppliesWhatHasArrived(t *testing.T) {
 	to.Identity = one
 	a.rep.Follow(to)
 	eventually(t, "link up", a.rep.LinkUp)
+	c.Do("SET", "first", "v")
+	eventually(t, "the replica is up to date", func() bool { return a.log.Offset() == p.log.Offset() })
+	inBefore, sentBefore := a.rep.stats.InBytes.Load(), p.log.Offset()
 	release := a.rep.PauseStream()
-	for i := range 2000 {
+	for i := range 200 { // the replica's socket has room for them
 		c.Do("SET", "k"+strconv.Itoa(i), strings.Repeat("v", 100))
 	}
 	want := p.state()
-	eventually(t, "all is sent", func() bool {
-		sent := (*p.rep.writers.Load())[0].offset.Load()
-		return sent == p.log.Offset()
+	// Sent is not enough: a socket that is closed with unread input drops what it has not passed on.
+	eventually(t, "all has arrived", func() bool {
+		raw, err := a.rep.mu.upstream.link.conn.Load().Conn.(*net.TCPConn).SyscallConn()
+		if err != nil {
+			t.Fatal(err)
+		}
+		unread, n := make([]byte, 64<<10), 0
+		_ = raw.Control(func(fd uintptr) { n, _, _ = syscall.Recvfrom(int(fd), unread, syscall.MSG_PEEK|syscall.MSG_DONTWAIT) })
+		return a.rep.stats.InBytes.Load()+int64(max(n, 0))-inBefore >= p.log.Offset()-sentBefore
 	})
 	p.disconnect()
 	promoted := make(chan error)
