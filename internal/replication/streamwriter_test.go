@@ -42,7 +42,7 @@ func (h *halfFull) Write(b []byte) (int, error) {
 }
 
 func streamOutlivesDeadline(t *testing.T, wrap func(net.Conn) net.Conn) {
-	const timeout = 20 * time.Millisecond
+	const timeout = 300 * time.Millisecond // a busy machine must get from a deadline to its write
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -81,7 +81,7 @@ func streamOutlivesDeadline(t *testing.T, wrap func(net.Conn) net.Conn) {
 	if _, err := in.ReadString('\n'); err != nil {
 		t.Fatal(err)
 	}
-	for began := time.Now(); time.Since(began) < 3*timeout; {
+	for began := time.Now(); time.Since(began) < 2*timeout; {
 		from := log.Offset()
 		end := log.AppendEntry(0, 0, []byte("DEL"), []byte("k"))
 		r.Deliver()

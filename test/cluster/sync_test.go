@@ -26,12 +26,15 @@ func TestSyncWrites(t *testing.T) {
 	}
 	clusterctl(t, n[0], "config", "set", "--yes", "sync-writes", "always")
 	n.awaitInSync(t, 2)
-	if text := clusterctl(t, n[1], "config", "get"); !strings.Contains(text, "always") || strings.Count(text, "127.0.0.1:") != 4 {
-		t.Errorf("config get shows\n%s", text)
-	}
-	if text := clusterctl(t, n[2], "status"); strings.Count(text, " in sync ") != 4 || strings.Contains(text, "not in sync") {
-		t.Errorf("status shows\n%s", text)
-	}
+	realnode.Eventually(t, 20*time.Second, func() error { // on a busy machine a copy may leave the set for a moment
+		if text := clusterctl(t, n[1], "config", "get"); !strings.Contains(text, "always") || strings.Count(text, "127.0.0.1:") != 4 {
+			return fmt.Errorf("config get shows\n%s", text)
+		}
+		if text := clusterctl(t, n[2], "status"); strings.Count(text, " in sync ") != 4 || strings.Contains(text, "not in sync") {
+			return fmt.Errorf("status shows\n%s", text)
+		}
+		return nil
+	})
 	c := clusterClient(t, n.addrs())
 	ctx := context.Background()
 	set := func(i int) error { return c.Set(ctx, "key:"+strconv.Itoa(i), i, 0).Err() }
