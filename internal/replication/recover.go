@@ -20,7 +20,8 @@ func (r *Replication) Position() (persist.Position, error) {
 	}
 	// Files do not contain staged slots, and a node that restarts without them cannot continue the
 	// stream.
-	if r.o.Log.Backlog().On && r.o.Log.Refused() == 0 && r.o.Keyspace.Staged() == 0 {
+	staging := r.o.Staging != nil && r.o.Staging()
+	if r.o.Log.Backlog().On && r.o.Log.Refused() == 0 && !staging {
 		p.ReplID = string(r.mu.data.history.id)
 	}
 	return p, nil

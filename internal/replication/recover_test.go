@@ -177,3 +177,17 @@ func TestAhead(t *testing.T) {
 		}
 	}
 }
+
+// A file has no stages. A node that continued the stream from it would ignore the keys of a move.
+func TestNoPositionWithinMove(t *testing.T) {
+	n := startNode(t, nodeOptions{})
+	n.log.SetBacklog(true, 1<<20)
+	for _, staging := range []bool{false, true} {
+		r := &Replication{o: n.rep.o}
+		r.mu.data.history = newHistory()
+		r.o.Staging = func() bool { return staging }
+		if p, err := r.Position(); err != nil || (p.ReplID == "") != staging {
+			t.Errorf("staging %v: %+v, %v", staging, p, err)
+		}
+	}
+}

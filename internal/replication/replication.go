@@ -48,6 +48,8 @@ type Options struct {
 	// OnDropData is called when a full sync has dropped all data of this node, before it loads any.
 	// No shard is locked. May be nil.
 	OnDropData func()
+	// Staging reports whether slots are on their way to this node, even if no key has come yet. nil: never.
+	Staging func() bool
 	// OnReplicaOf is called when REPLICAOF or FAILOVER has made this node a replica of host and
 	// port or, with "" and "", a primary. Calls come in order. May be nil.
 	OnReplicaOf func(host, port string)
