@@ -32,6 +32,7 @@ func TestTableAgainstRedis(t *testing.T) {
 		"cluster|replicate arity":              "3 -3",                // Valkey 9
 		"cluster|recover command":              "absent present",      // of Redwing
 		"cluster|shards flags":                 "stale loading stale", // Redis 8
+		"cluster|nodes flags":                  "stale loading stale", // Valkey 9
 		"cluster|slots flags":                  "stale loading stale",
 		"cluster|slot-stats command":           "absent present", // Redis 8.2
 		"cluster|write-concern command":        "absent present", // of Redwing
