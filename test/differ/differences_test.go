@@ -215,6 +215,9 @@ func TestDifferences(t *testing.T) {
 			awaitAnswer(t, addrs[true], "OK", "SET", "k", "v")
 			eachDifference(t, func(string, string) {}, func(d *difference) {
 				got := d.answer(t, addrs[d.cluster])
+				if d.kind == "events" && got != d.answers[s.name] { // the background may have expired a key just then
+					got = d.answer(t, addrs[d.cluster])
+				}
 				if want := d.answers[s.name]; got != want && !*write {
 					t.Errorf("%s %s: %s answers\n%s, not\n%s", strings.Join(d.before, "; "), d.ask, s.title, got, want)
 				}
