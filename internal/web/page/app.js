@@ -96,7 +96,7 @@ async function start() {
       refreshStatus,
       poll($('#events'), () => 1000, refreshEvents, failed),
       poll($('#slots'), () => 5000, slotmap.refreshHeat, failed),
-      panel('#memory', 2000, 'memory', lists.memory),
+      panel('#memory', 4000, 'memory', lists.memory),
       panel('#hotkeys', 5000, 'hotkeys', lists.hotkeys),
     );
   } else {
