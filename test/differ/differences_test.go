@@ -215,7 +215,7 @@ func TestDifferences(t *testing.T) {
 			awaitAnswer(t, addrs[true], "OK", "SET", "k", "v")
 			eachDifference(t, func(string, string) {}, func(d *difference) {
 				got := d.answer(t, addrs[d.cluster])
-				if d.kind == "events" && got != d.answers[s.name] { // the background may have expired a key just then
+				if d.kind == "events" && got == d.answers[s.name]+", expired" { // the background was faster than the test
 					got = d.answer(t, addrs[d.cluster])
 				}
 				if want := d.answers[s.name]; got != want && !*write {
