@@ -235,7 +235,7 @@ func (t *timedReader) Read(b []byte) (int, error) {
 		}
 	}
 	n, err := t.conn.Read(b)
-	// On a busy machine the short deadline may pass before the socket is read at all.
+	// On a busy machine the short deadline may pass before the socket is read at all. drainMax bounds the loop.
 	for n == 0 && errors.Is(err, os.ErrDeadlineExceeded) && t.l.drainPause.Load() != 0 && hasInput(t.conn) {
 		if err = t.conn.SetReadDeadline(time.Now().Add(drainNext)); err == nil {
 			n, err = t.conn.Read(b)
@@ -397,21 +397,23 @@ func (r *Replication) setLinkUpLocked(term uint64) {
 }
 
 // hasInput reports whether bytes have arrived at the socket of conn that nobody has read.
-func hasInput(conn net.Conn) bool {
+func hasInput(conn net.Conn) bool { return peek(conn, make([]byte, 1)) > 0 }
+
+// peek copies such bytes to b without taking them or waiting, and returns their number.
+func peek(conn net.Conn, b []byte) (n int) {
 	if secure, ok := conn.(*tls.Conn); ok {
 		conn = secure.NetConn()
 	}
 	socket, ok := conn.(syscall.Conn)
 	if !ok {
-		return false
+		return 0
 	}
 	raw, err := socket.SyscallConn()
 	if err != nil {
-		return false
+		return 0
 	}
-	n := 0
 	_ = raw.Control(func(fd uintptr) { // a closed socket has none
-		n, _, _ = syscall.Recvfrom(int(fd), make([]byte, 1), syscall.MSG_PEEK|syscall.MSG_DONTWAIT)
+		n, _, _ = syscall.Recvfrom(int(fd), b, syscall.MSG_PEEK|syscall.MSG_DONTWAIT)
 	})
-	return n > 0
+	return max(n, 0)
 }

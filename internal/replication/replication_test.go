@@ -6,11 +6,9 @@ import (
 	"maps"
 	"math"
 	"math/rand/v2"
-	"net"
 	"strconv"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
@@ -420,14 +418,12 @@ func TestPromotionAppliesWhatHasArrived(t *testing.T) {
 	}
 	want := p.state()
 	// Sent is not enough: a socket that is closed with unread input drops what it has not passed on.
+	a.rep.mu.Lock()
+	socket := a.rep.mu.upstream.link.conn.Load().Conn
+	a.rep.mu.Unlock()
 	eventually(t, "all has arrived", func() bool {
-		raw, err := a.rep.mu.upstream.link.conn.Load().Conn.(*net.TCPConn).SyscallConn()
-		if err != nil {
-			t.Fatal(err)
-		}
-		unread, n := make([]byte, 64<<10), 0
-		_ = raw.Control(func(fd uintptr) { n, _, _ = syscall.Recvfrom(int(fd), unread, syscall.MSG_PEEK|syscall.MSG_DONTWAIT) })
-		return a.rep.stats.InBytes.Load()+int64(max(n, 0))-inBefore >= p.log.Offset()-sentBefore
+		read := a.rep.stats.InBytes.Load() - inBefore // first, so that no byte counts twice
+		return read+int64(peek(socket, make([]byte, 64<<10))) >= p.log.Offset()-sentBefore
 	})
 	p.disconnect()
 	promoted := make(chan error)

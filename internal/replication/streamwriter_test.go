@@ -43,21 +43,7 @@ func (h *halfFull) Write(b []byte) (int, error) {
 
 func streamOutlivesDeadline(t *testing.T, wrap func(net.Conn) net.Conn) {
 	const timeout = 300 * time.Millisecond // a busy machine must get from a deadline to its write
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer ln.Close()
-	replica, err := net.Dial("tcp", ln.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer replica.Close()
-	conn, err := ln.Accept()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer conn.Close()
+	replica, conn := socketPair(t)
 
 	n := startNode(t, nodeOptions{settings: Settings{Timeout: timeout}})
 	r, log := n.rep, n.log
