@@ -65,9 +65,9 @@ func TestSetSlotRedirectsOnce(t *testing.T) {
 		from.awaitReply("EXISTS "+key, ":0")
 		given, began := make(chan string), time.Now()
 		go func() { given <- admin.Do("CLUSTER", "SETSLOT", strconv.Itoa(int(slot)), "NODE", string(target)) }()
-		for time.Since(began) < time.Minute {
-			if strings.HasPrefix(client.Do("EXISTS", key), "-MOVED") {
-				break
+		for !strings.HasPrefix(client.Do("EXISTS", key), "-MOVED") {
+			if time.Since(began) > time.Minute {
+				t.Fatalf("slot %d: no client is redirected", slot)
 			}
 		}
 		// It waits for half a second at most.
