@@ -34,6 +34,9 @@ func Apply(v *View, index uint64, e Entry) (*View, error) {
 		}
 	}
 	err := validateHeader(e)
+	if err == nil {
+		err = v.Admits(e)
+	}
 	var next *View
 	if err == nil {
 		b := builder{View: v.clone(), index: index, atMillis: e.proposedAt()}

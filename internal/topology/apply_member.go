@@ -33,7 +33,7 @@ func (e FormCluster) apply(b *builder) error {
 		return err
 	}
 	b.ClusterID, b.Generation, b.Config = e.ClusterID, max(1, e.Generation), e.Config
-	b.TermCounter, b.EpochCounter = e.HighestTerm, e.HighestEpoch
+	b.TermCounter, b.EpochCounter, b.RaisedTo = e.HighestTerm, e.HighestEpoch, e.Version
 	if err := b.addUsers(e.Users, e.LinkKey); err != nil {
 		return err
 	}
@@ -54,6 +54,9 @@ func (e JoinNode) apply(b *builder) error {
 	}
 	if !e.Shard.Valid() {
 		return fmt.Errorf("shard id %.64q: %w", string(e.Shard), ErrBadEntry)
+	}
+	if err := b.checkSpeaks(e.Node.ID, e.Speaks); err != nil {
+		return err
 	}
 	if removed, ok := b.RemovedIncarnation(e.Node.ID); ok && e.Node.Incarnation <= removed {
 		return fmt.Errorf("node %s incarnation %d: %w", e.Node.ID, e.Node.Incarnation, ErrRemoved)
@@ -91,6 +94,9 @@ func (e JoinNode) apply(b *builder) error {
 func (e UpdateNode) apply(b *builder) error {
 	n, err := b.member(e.Node, e.Incarnation)
 	if err != nil {
+		return err
+	}
+	if err := b.checkSpeaks(e.Node, e.Speaks); err != nil {
 		return err
 	}
 	changed := *n

@@ -48,6 +48,7 @@ var decoders = map[Kind]func([]byte) (Entry, error){
 	KindChangeUsers:      decodeAs[ChangeUsers],
 	KindNoteEvent:        decodeAs[NoteEvent],
 	KindAcceptLosses:     decodeAs[AcceptLosses],
+	KindRaiseVersion:     decodeAs[RaiseVersion],
 }
 
 func decodeAs[E Entry](data []byte) (Entry, error) {

@@ -54,6 +54,8 @@ func Describe(e Entry) string {
 		return fmt.Sprintf("shard %.8s in term %d: %s %s", e.Shard, e.Term, e.Event, e.Text)
 	case AcceptLosses:
 		return fmt.Sprintf("losses of data up to index %d accepted", e.UpTo)
+	case RaiseVersion:
+		return fmt.Sprintf("protocol version raised to %d", e.Version)
 	case Batch:
 		return fmt.Sprintf("%d entries as one", len(e.Entries))
 	}

@@ -30,6 +30,7 @@ const (
 	KindChangeUsers      Kind = "ChangeUsers"
 	KindNoteEvent        Kind = "NoteEvent"
 	KindAcceptLosses     Kind = "AcceptLosses"
+	KindRaiseVersion     Kind = "RaiseVersion"
 	KindBatch            Kind = "Batch"
 )
 
@@ -41,6 +42,7 @@ type Entry interface {
 	// outcomes is not applied again. Empty: the entry is never deduplicated.
 	RequestID() string
 	proposedAt() int64
+	since() Version
 	apply(b *builder) error
 }
 
@@ -72,6 +74,8 @@ type FormCluster struct {
 	// node has its own users.
 	Users   []User `json:"users,omitempty"`
 	LinkKey string `json:"linkKey,omitempty"`
+	// Version is the protocol version of the cluster; 0: Version1.
+	Version Version `json:"version,omitempty"`
 }
 
 // JoinNode adds a node as the primary of its own shard, with the slots that it served alone
@@ -87,6 +91,8 @@ type JoinNode struct {
 	HighestEpoch uint64    `json:"highestEpoch,omitempty"`
 	// Keys is the number of keys of the node. It is only recorded.
 	Keys uint64 `json:"keys,omitempty"`
+	// Speaks must include the version of the cluster, from Version2 on.
+	Speaks Versions `json:"speaks,omitzero"`
 }
 
 // UpdateNode announces the run and the addresses of a member. A primary with a new run
@@ -106,6 +112,8 @@ type UpdateNode struct {
 	// everything that they acknowledged (appendfsync always): the last run, and earlier
 	// ones that may not have been announced.
 	Continues []RunID `json:"continues,omitempty"`
+	// Speaks must include the version of the cluster, from Version2 on.
+	Speaks Versions `json:"speaks,omitzero"`
 }
 
 // RemoveNode ends a membership. It is refused with ErrOwnsSlots for the primary of slots.

@@ -65,6 +65,8 @@ var (
 	ErrDatabases = errors.New("topology: other number of databases")
 	// ErrForeign is returned for another cluster or an older generation.
 	ErrForeign = errors.New("topology: other cluster or generation")
+	// ErrVersion is returned when an entry or a node does not fit the cluster's protocol version.
+	ErrVersion = errors.New("topology: other protocol version")
 	// ErrRefused stands for a refusal whose code this version does not know.
 	ErrRefused = errors.New("topology: refused")
 )
@@ -100,6 +102,7 @@ var codes = []struct {
 	{"TOOMANYUSERS", ErrTooManyUsers},
 	{"DATABASES", ErrDatabases},
 	{"FOREIGN", ErrForeign},
+	{"VERSION", ErrVersion},
 	{"REFUSED", ErrRefused},
 }
 

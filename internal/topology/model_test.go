@@ -76,6 +76,13 @@ func (r *stream) newNode(i int) Node {
 		Addr: Addr{Host: "127.0.0.1", Port: 7000 + i, BusPort: 17000 + i}, Priority: 100}
 }
 
+func (r *stream) speaks() Versions {
+	if r.runs%16 == 0 {
+		return Versions{}
+	}
+	return Spoken()
+}
+
 func (r *stream) header() Header {
 	switch r.IntN(10) {
 	case 0:
@@ -141,7 +148,7 @@ func (r *stream) entry() Entry {
 		return e
 	case 1, 2:
 		n := r.newNode(i)
-		e := JoinNode{Header: h, Node: n, Shard: ShardID(fmt.Sprintf("%040x", r.Uint64())), HighestTerm: uint64(r.IntN(50))}
+		e := JoinNode{Header: h, Node: n, Shard: ShardID(fmt.Sprintf("%040x", r.Uint64())), HighestTerm: uint64(r.IntN(50)), Speaks: r.speaks()}
 		if r.IntN(3) == 0 {
 			e.Slots = r.slots()
 		}
@@ -151,7 +158,7 @@ func (r *stream) entry() Entry {
 		return e
 	case 3:
 		r.runs++
-		e := UpdateNode{Header: h, Node: id, Incarnation: incarnation, Run: testRun(r.runs), Priority: r.IntN(200)}
+		e := UpdateNode{Header: h, Node: id, Incarnation: incarnation, Run: testRun(r.runs), Priority: r.IntN(200), Speaks: r.speaks()}
 		if r.IntN(2) == 0 {
 			e.Continues = []RunID{run, testRun(1 << 21)}
 		}
@@ -272,6 +279,9 @@ func TestApplyModel(t *testing.T) {
 		r := &stream{Rand: rand.New(rand.NewPCG(seed, 1)), v: NewView()}
 		for index := uint64(1); index <= 150; index++ {
 			e := r.entry()
+			if seed%4 != 0 && index%(10*(seed%4)) == 0 && !r.v.AtLeast(MaxVersion) { // the other seeds stay in Version1
+				e = RaiseVersion{Version: MaxVersion, Runs: currentRuns(r.v)}
+			}
 			before := r.v
 			encoded := EncodeView(before)
 			next, err := Apply(before, index, e)

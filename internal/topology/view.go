@@ -39,6 +39,8 @@ type View struct {
 	// when the cluster is recovered without its old quorum.
 	ClusterID  string `json:"clusterID"`
 	Generation uint64 `json:"generation"`
+	// RaisedTo is the protocol version of the cluster; 0: Version1. Read it with Version or AtLeast.
+	RaisedTo Version `json:"version,omitempty"`
 	// TermCounter and EpochCounter are the highest numbers in use so far.
 	TermCounter  uint64 `json:"termCounter"`
 	EpochCounter uint64 `json:"epochCounter"`

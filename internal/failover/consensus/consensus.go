@@ -341,7 +341,7 @@ func (c *Consensus) self(s *state) topology.Node {
 func (c *Consensus) localView(s *state) *topology.View {
 	n := c.self(s)
 	v := topology.NewView()
-	v.Nodes = []topology.Node{n}
+	v.RaisedTo, v.Nodes = topology.MaxVersion, []topology.Node{n}
 	v.Shards = []topology.Shard{{
 		ID: n.Shard, Primary: n.ID, PrimaryRun: n.Run, InSync: []topology.Member{{Node: n.ID, Run: n.Run}},
 	}}

@@ -211,7 +211,7 @@ func TestRemovedNodeIsTold(t *testing.T) {
 		}
 		return r.Removed
 	}
-	for _, e := range []topology.Entry{topology.JoinNode{Node: n, Shard: n.Shard}, topology.RemoveNode{Node: n.ID, Incarnation: n.Incarnation}} {
+	for _, e := range []topology.Entry{topology.JoinNode{Node: n, Shard: n.Shard, Speaks: topology.Spoken()}, topology.RemoveNode{Node: n.ID, Incarnation: n.Incarnation}} {
 		if ask(n.Incarnation) {
 			t.Error("told before it was removed")
 		}

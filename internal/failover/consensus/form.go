@@ -86,6 +86,7 @@ func (c *Consensus) bootstrap(ctx context.Context, s *state, owned slots.Set) er
 		ClusterID: s.Cluster, Generation: s.Generation, Node: n, Shard: s.Shard, Slots: owned,
 		Config:      topology.ClusterConfig{NodeTimeoutMillis: int(c.opt.NodeTimeout / time.Millisecond)},
 		HighestTerm: term, HighestEpoch: epoch, Users: c.opt.Users(), LinkKey: NewLinkKey(),
+		Version: topology.MaxVersion,
 	}
 	data := topology.EncodeEntry(e)
 	if len(data) > topology.MaxEntryBytes {
@@ -226,7 +227,7 @@ func (c *Consensus) unannounced(v *topology.View) *topology.UpdateNode {
 	}
 	return &topology.UpdateNode{
 		Header: topology.Header{Request: randomHex(32), AtMillis: clock.WallMillis()},
-		Node:   me.ID, Incarnation: me.Incarnation, Run: me.Run,
+		Node:   me.ID, Incarnation: me.Incarnation, Run: me.Run, Speaks: topology.Spoken(),
 		Addr: me.Addr, Hostname: me.Hostname, Zone: me.Zone, Priority: me.Priority, Databases: me.Databases,
 	}
 }

@@ -101,7 +101,7 @@ func (c *Consensus) beginJoin(ctx context.Context, s *state, addr string, info i
 	term, epoch, keys := c.opt.Highest()
 	e := topology.JoinNode{
 		Header: topology.Header{Request: randomHex(32), AtMillis: clock.WallMillis()},
-		Node:   c.self(s), Shard: s.Shard, Slots: owned, Keys: keys,
+		Node:   c.self(s), Shard: s.Shard, Slots: owned, Keys: keys, Speaks: topology.Spoken(),
 		HighestTerm: max(term, v.TermCounter), HighestEpoch: max(epoch, v.EpochCounter),
 	}
 	s.Phase = phaseJoining

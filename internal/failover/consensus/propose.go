@@ -23,6 +23,9 @@ func (c *Consensus) Propose(ctx context.Context, e topology.Entry) (index uint64
 	if !c.Formed() {
 		return 0, topology.ErrNotFormed
 	}
+	if err := c.View().Admits(e); err != nil { // here, since the leader may be of an older build
+		return 0, fmt.Errorf("%s: %w", e.Kind(), err)
+	}
 	e = withRequestID(e)
 	data := topology.EncodeEntry(e)
 	if len(data) > topology.MaxEntryBytes {

@@ -45,7 +45,7 @@ func TestTwin(t *testing.T) {
 	node.Run = NewRunID()
 	s := old.c.stateCopy()
 	if _, err := nodes[0].c.Propose(within(t, 10*time.Second), topology.UpdateNode{
-		Node: s.Node, Incarnation: s.Incarnation, Run: node.Run, Addr: node.Addr, Zone: node.Zone, Priority: node.Priority,
+		Node: s.Node, Incarnation: s.Incarnation, Run: node.Run, Addr: node.Addr, Zone: node.Zone, Priority: node.Priority, Speaks: topology.Spoken(),
 	}); err != nil {
 		t.Fatal(err)
 	}
