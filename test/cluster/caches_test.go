@@ -98,7 +98,7 @@ func TestCachesFollowTheCluster(t *testing.T) {
 // of whose writes the old primary hears nothing. So it must make its clients forget what they have cached.
 func TestCachesOfCutOffPrimary(t *testing.T) {
 	n, l := startNetwork(t, 4)
-	clusterctl(t, n[0], append([]string{"create", "--yes", "--replicas", "1"}, l.addrs(n)...)...)
+	clusterctl(t, n[0], append([]string{"create", "--yes", "--replicas", "1"}, l.Addrs()...)...)
 	n.awaitHealthy(t)
 	primary, successor := n.byRole(t, "master")[0], (*process)(nil)
 	for _, p := range n.byRole(t, "slave") {
@@ -129,8 +129,8 @@ func TestCachesOfCutOffPrimary(t *testing.T) {
 	}
 	cut := slices.Index(n, primary)
 	for i := range n {
-		l.setCut(i, cut, true)
-		l.setCut(cut, i, true)
+		l.SetCut(i, cut, true)
+		l.SetCut(cut, i, true)
 	}
 	began := time.Now()
 	realnode.Eventually(t, 20*time.Second, func() error {

@@ -55,6 +55,21 @@ func start(t *testing.T, n int, args ...string) nodes {
 	return out
 }
 
+// startNetwork starts n nodes that reach each other only through a network.
+func startNetwork(t *testing.T, n int, args ...string) (nodes, *realnode.Network) {
+	t.Helper()
+	l := realnode.NewNetwork(t)
+	var out nodes
+	for range n {
+		p, announced := l.Add(options(args...))
+		out = append(out, &process{p, announced})
+	}
+	for _, p := range out {
+		p.AwaitLoaded()
+	}
+	return out, l
+}
+
 func options(args ...string) realnode.Options {
 	return realnode.Options{Program: filepath.Join(bin, "redwing"), Args: append([]string{"--cluster-enabled", "yes"}, args...)}
 }

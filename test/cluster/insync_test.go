@@ -143,7 +143,7 @@ func (n nodes) killRedundant(t *testing.T, i int) (killed bool, why error) {
 func TestOutsiderBeforeEmpty(t *testing.T) {
 	sideBySide(t)
 	n, l := startNetwork(t, 4)
-	clusterctl(t, n[0], append([]string{"create", "--yes", "--replicas", "1"}, l.addrs(n)...)...)
+	clusterctl(t, n[0], append([]string{"create", "--yes", "--replicas", "1"}, l.Addrs()...)...)
 	n.awaitHealthy(t)
 	n[0].must("CLUSTER", "WRITE-CONCERN", "SET", "sync-writes", "always")
 	n.awaitInSync(t, 2)
@@ -166,8 +166,8 @@ func TestOutsiderBeforeEmpty(t *testing.T) {
 		}
 	}
 	for i := range n {
-		l.setCut(i, replica, true)
-		l.setCut(replica, i, true)
+		l.SetCut(i, replica, true)
+		l.SetCut(replica, i, true)
 	}
 	realnode.Eventually(t, 20*time.Second, func() error {
 		if _, err := primary.ask("SET", keys[0], "alone"); err != nil {
@@ -185,9 +185,8 @@ func TestOutsiderBeforeEmpty(t *testing.T) {
 		return fmt.Errorf("the replica that is cut off is still in sync")
 	})
 	primary.Kill()
-	l.repair()
-	primary.Start()
-	l.started(slices.Index(n, primary), primary)
+	l.Repair()
+	l.Start(slices.Index(n, primary))
 	primary.AwaitLoaded()
 	n.awaitInSync(t, 2)
 	for _, key := range keys[1:] {

@@ -93,7 +93,7 @@ func TestKilledPrimaryLosesNothing(t *testing.T) {
 func TestCutOffPrimary(t *testing.T) {
 	const bound = 450 * time.Millisecond // a lease lasts 600 ms
 	n, l := startNetwork(t, 4)
-	clusterctl(t, n[0], append([]string{"create", "--yes", "--replicas", "1"}, l.addrs(n)...)...)
+	clusterctl(t, n[0], append([]string{"create", "--yes", "--replicas", "1"}, l.Addrs()...)...)
 	n.awaitHealthy(t)
 	primary := n.byRole(t, "master")[0]
 	key := "{" + keyOf(t, primary) + "}n"
@@ -115,8 +115,8 @@ func TestCutOffPrimary(t *testing.T) {
 	}
 	self := slices.Index(n, primary)
 	for i := range n {
-		l.setCut(i, self, true)
-		l.setCut(self, i, true)
+		l.SetCut(i, self, true)
+		l.SetCut(self, i, true)
 	}
 	cut := time.Now()
 	acked, last, longest := 0, cut, time.Duration(0)
@@ -131,9 +131,9 @@ func TestCutOffPrimary(t *testing.T) {
 	if took := last.Sub(cut); took > bound && longest < starvedBy && !raced {
 		t.Errorf("writes were acknowledged for %v after the cut, want at most %v", took, bound)
 	}
-	l.repair()
+	l.Repair()
 	realnode.Eventually(t, 20*time.Second, func() error { return linkedReplica(primary) })
-	kept, err := clusterClient(t, l.addrs(n)).Get(ctx, key).Int64()
+	kept, err := clusterClient(t, l.Addrs()).Get(ctx, key).Int64()
 	if err != nil {
 		t.Fatal(err)
 	}

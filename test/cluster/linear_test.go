@@ -9,7 +9,6 @@ import (
 	"math/rand/v2"
 	"net"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -20,33 +19,10 @@ import (
 
 	"github.com/anishathalye/porcupine"
 	"github.com/redwingdb/redwing/test/realnode"
+	"github.com/redwingdb/redwing/test/register"
 )
 
 var linearSeed = flag.Uint64("linear.seed", 0, "seed of the faults of TestSyncWritesAreLinearizable (0: a new one)")
-
-// operation is one operation of a client on a key, which is a separate register.
-type operation struct {
-	write bool   // SET, or with read SET GET
-	read  bool   // GET, or with write SET GET
-	value string // written
-}
-
-// registers is the model: each key has the value written last.
-var registers = porcupine.Model{
-	Init: func() any { return "" },
-	Step: func(state, input, output any) (bool, any) {
-		op := input.(operation)
-		ok := true
-		if got, known := output.(string); op.read && known {
-			ok = got == state.(string)
-		}
-		if op.write {
-			return ok, op.value
-		}
-		return ok, state
-	},
-	DescribeOperation: func(input, output any) string { return fmt.Sprintf("%+v -> %v", input, output) },
-}
 
 // history records the operations of the clients, by key.
 type history struct {
@@ -58,7 +34,7 @@ type history struct {
 }
 
 // add records an operation. output is nil for a write with an unknown outcome.
-func (h *history) add(client int, key string, op operation, call int64, output any) {
+func (h *history) add(client int, key string, op register.Op, call int64, output any) {
 	o := porcupine.Operation{ClientId: client, Input: op, Call: call, Output: output, Return: int64(time.Since(started))}
 	if output == nil {
 		o.Return = math.MaxInt64
@@ -122,11 +98,11 @@ func (c *registerClient) do(node int, args ...string) (reply string, sent bool, 
 }
 
 // run runs an operation on the node that has the key, and records it in h.
-func (c *registerClient) run(h *history, slotKey, key string, op operation) {
+func (c *registerClient) run(h *history, slotKey, key string, op register.Op) {
 	args := []string{"GET", key}
-	if op.write {
-		args = []string{"SET", key, op.value}
-		if op.read {
+	if op.Write {
+		args = []string{"SET", key, op.Value}
+		if op.Read {
 			args = append(args, "GET")
 		}
 	}
@@ -138,7 +114,7 @@ func (c *registerClient) run(h *history, slotKey, key string, op operation) {
 		}
 		reply, sent, err := c.do(node, args...)
 		switch {
-		case err != nil && sent && op.write:
+		case err != nil && sent && op.Write:
 			delete(c.last, slotKey)
 			h.add(c.id, key, op, call, nil)
 			return
@@ -177,7 +153,7 @@ func (c *registerClient) run(h *history, slotKey, key string, op operation) {
 
 // nemesis causes one fault after another and repairs it, until ctx ends. Without disks it never
 // kills the only process with acknowledged writes, because they are in its memory.
-func nemesis(ctx context.Context, t *testing.T, rng *rand.Rand, n nodes, l *network, disks bool) {
+func nemesis(ctx context.Context, t *testing.T, rng *rand.Rand, n nodes, l *realnode.Network, disks bool) {
 	pause := func(lo, hi int) {
 		select {
 		case <-ctx.Done():
@@ -216,8 +192,7 @@ func nemesis(ctx context.Context, t *testing.T, rng *rand.Rand, n nodes, l *netw
 			}
 			pause(10, 2000)
 			for _, k := range down {
-				n[k].Start()
-				l.started(k, n[k])
+				l.Start(k)
 			}
 			for _, k := range down {
 				n[k].AwaitLoaded()
@@ -232,61 +207,19 @@ func nemesis(ctx context.Context, t *testing.T, rng *rand.Rand, n nodes, l *netw
 			t.Logf("%v: cut %d off, in %v, out %v", time.Since(started), i, in, out)
 			for j := range n {
 				if j != i && rng.IntN(5) > 0 {
-					l.setCut(j, i, in)
-					l.setCut(i, j, out)
+					l.SetCut(j, i, in)
+					l.SetCut(i, j, out)
 				}
 			}
 			pause(300, 3000)
-			l.repair()
+			l.Repair()
 		case 4:
 			t.Logf("%v: failover to %d", time.Since(started), i)
 			_, err := p.ask("CLUSTER", "FAILOVER") // a primary refuses
 			t.Logf("%v: failover: %v", time.Since(started), err)
 		}
 	}
-	l.repair()
-}
-
-// observed removes writes with unknown outcome whose value no client has read. They may never
-// have run, and the rest is linearizable with or without them.
-func observed(ops []porcupine.Operation) []porcupine.Operation {
-	seen := map[any]bool{}
-	for _, o := range ops {
-		if o.Input.(operation).read {
-			seen[o.Output] = true
-		}
-	}
-	return slices.DeleteFunc(slices.Clone(ops), func(o porcupine.Operation) bool {
-		return o.Output == nil && !seen[o.Input.(operation).value]
-	})
-}
-
-// TestRegisterModel checks that the checker finds a lost write and a stale read, and that a write
-// with unknown outcome may run at any time or never.
-func TestRegisterModel(t *testing.T) {
-	op := func(client int, op operation, call, ret int64, output any) porcupine.Operation {
-		return porcupine.Operation{ClientId: client, Input: op, Call: call, Output: output, Return: ret}
-	}
-	write := func(v string) operation { return operation{write: true, value: v} }
-	read := operation{read: true}
-	for name, c := range map[string]struct {
-		ops []porcupine.Operation
-		ok  bool
-	}{
-		"unsure, unseen":  {[]porcupine.Operation{op(0, write("a"), 0, math.MaxInt64, nil), op(1, write("b"), 0, 1, "+OK"), op(1, read, 2, 3, "b")}, true},
-		"in order":        {[]porcupine.Operation{op(0, write("a"), 0, 1, "+OK"), op(1, read, 2, 3, "a")}, true},
-		"lost":            {[]porcupine.Operation{op(0, write("a"), 0, 1, "+OK"), op(1, read, 2, 3, "")}, false},
-		"stale":           {[]porcupine.Operation{op(0, write("a"), 0, 1, "+OK"), op(0, write("b"), 2, 3, "+OK"), op(1, read, 4, 5, "a")}, false},
-		"unsure and late": {[]porcupine.Operation{op(0, write("a"), 0, math.MaxInt64, nil), op(1, read, 2, 3, ""), op(1, read, 4, 5, "a")}, true},
-		"unsure and back": {[]porcupine.Operation{op(0, write("a"), 0, math.MaxInt64, nil), op(1, read, 2, 3, "a"), op(1, read, 4, 5, "")}, false},
-	} {
-		if got := porcupine.CheckOperations(registers, c.ops); got != c.ok {
-			t.Errorf("%s: %v", name, got)
-		}
-		if got := porcupine.CheckOperations(registers, observed(c.ops)); got != c.ok {
-			t.Errorf("%s, without unread writes: %v", name, got)
-		}
-	}
+	l.Repair()
 }
 
 // TestSyncWritesAreLinearizable writes and reads registers synchronously while nodes are killed,
@@ -315,7 +248,7 @@ func linearizable(t *testing.T, disks bool) {
 		args = []string{"--appendonly", "yes", "--appendfsync", "always"}
 	}
 	n, l := startNetwork(t, count, args...)
-	clusterctl(t, n[0], append([]string{"create", "--yes", "--replicas", strconv.Itoa(replicas)}, l.addrs(n)...)...)
+	clusterctl(t, n[0], append([]string{"create", "--yes", "--replicas", strconv.Itoa(replicas)}, l.Addrs()...)...)
 	n.awaitHealthy(t)
 	n[0].must("CLUSTER", "WRITE-CONCERN", "SET", "sync-writes", "always")
 	n.awaitInSync(t, 1+replicas)
@@ -332,8 +265,8 @@ func linearizable(t *testing.T, disks bool) {
 			for step := 0; ctx.Err() == nil; step++ {
 				slotKey := fmt.Sprintf("{%d}", c.rng.IntN(registersAtOnce))
 				key := fmt.Sprintf("%s:%d", slotKey, time.Since(begun)/(1500*time.Millisecond))
-				op := operation{write: c.rng.IntN(2) == 0, value: fmt.Sprintf("%d.%d", i, step)}
-				op.read = !op.write || c.rng.IntN(3) == 0
+				op := register.Op{Write: c.rng.IntN(2) == 0, Value: fmt.Sprintf("%d.%d", i, step)}
+				op.Read = !op.Write || c.rng.IntN(3) == 0
 				c.run(h, slotKey, key, op)
 			}
 			for _, conn := range c.conns {
@@ -354,7 +287,7 @@ func linearizable(t *testing.T, disks bool) {
 	for _, key := range keys {
 		realnode.Eventually(t, 20*time.Second, func() error {
 			before := h.done.Load()
-			last.run(h, key[:strings.Index(key, ":")], key, operation{read: true})
+			last.run(h, key[:strings.Index(key, ":")], key, register.Op{Read: true})
 			if h.done.Load() == before {
 				return fmt.Errorf("no answer to the read of %s", key)
 			}
@@ -366,15 +299,15 @@ func linearizable(t *testing.T, disks bool) {
 		t.Error("the cluster hardly served at all")
 	}
 	for key, ops := range h.of {
-		ops = observed(ops)
-		result, info := porcupine.CheckOperationsVerbose(registers, ops, time.Minute)
+		ops = register.Observed(ops)
+		result, info := porcupine.CheckOperationsVerbose(register.Model, ops, time.Minute)
 		switch result {
 		case porcupine.Illegal:
 			path := filepath.Join(t.TempDir(), "history.html")
 			t.Errorf("seed %d: the history of %s, %d operations, is not linearizable (drawn at %s: %v)",
-				seed, key, len(ops), path, porcupine.VisualizePath(registers, info, path))
+				seed, key, len(ops), path, porcupine.VisualizePath(register.Model, info, path))
 			for _, o := range ops {
-				t.Logf("%s client %d: %s [%d, %d]", key, o.ClientId, registers.DescribeOperation(o.Input, o.Output), o.Call, o.Return)
+				t.Logf("%s client %d: %s [%d, %d]", key, o.ClientId, register.Model.DescribeOperation(o.Input, o.Output), o.Call, o.Return)
 			}
 		case porcupine.Unknown:
 			t.Errorf("seed %d: the history of %s, %d operations, could not be checked in time", seed, key, len(ops))

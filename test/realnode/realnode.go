@@ -1,5 +1,6 @@
 // Package realnode contains what tests share that run servers as processes: it builds the
-// binaries, runs processes, finds free ports and waits for conditions. Only tests import it.
+// binaries, runs processes, cuts the network between them, finds free ports and waits for
+// conditions. Only tests import it.
 package realnode
 
 import (

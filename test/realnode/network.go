@@ -1,4 +1,4 @@
-package cluster
+package realnode
 
 import (
 	"fmt"
@@ -12,13 +12,12 @@ import (
 	"time"
 
 	"github.com/redwingdb/redwing/internal/config"
-	"github.com/redwingdb/redwing/test/realnode"
 )
 
-// network is what connects the nodes of a test. Each node announces the ports of a proxy. The
+// Network is what connects the nodes of a test. Each node announces the ports of a proxy. The
 // proxy finds the process at the other end of a connection, and can hold back its data. Where
 // it does, nodes hear nothing: connections stay open, and new ones are accepted.
-type network struct {
+type Network struct {
 	t  *testing.T
 	mu struct {
 		sync.Mutex
@@ -31,48 +30,77 @@ type network struct {
 	}
 	walking sync.Mutex
 	wg      sync.WaitGroup
-	lns     []net.Listener
+	members []*member
 	over    chan struct{} // closed at the end of the test
 }
 
-// startNetwork starts n nodes that reach each other only through a network. Tests use addr,
-// which is never cut.
-func startNetwork(t *testing.T, n int, args ...string) (nodes, *network) {
-	t.Helper()
-	l := &network{t: t, over: make(chan struct{})}
+// member is a node of a Network.
+type member struct {
+	*Process
+	announced int
+	lns       []net.Listener // none while it refuses connections
+}
+
+// NewNetwork returns a network without nodes, which ends with the test.
+func NewNetwork(t *testing.T) *Network {
+	l := &Network{t: t, over: make(chan struct{})}
 	l.mu.cut, l.mu.conns = map[[2]int]bool{}, map[net.Conn]struct{}{}
 	l.mu.changed = sync.NewCond(&l.mu)
 	t.Cleanup(l.close)
-	var out nodes
-	for i := range n {
-		port, announced := realnode.FreePorts(t, 1), realnode.FreePorts(t, 1)
-		o := options(append([]string{"--cluster-announce-ip", "127.0.0.1",
-			"--cluster-announce-port", strconv.Itoa(announced),
-			"--cluster-announce-bus-port", strconv.Itoa(announced + config.BusOffset)}, args...)...)
-		o.Port = port
-		p := &process{realnode.Prepare(t, o), announced}
-		l.listen(i, announced, port)
-		l.listen(i, announced+config.BusOffset, port+config.BusOffset)
-		p.Start()
-		out = append(out, p)
-		l.mu.pids = append(l.mu.pids, 0)
-		l.started(i, p)
-	}
-	for _, p := range out {
-		p.AwaitLoaded()
-	}
-	return out, l
+	return l
 }
 
-// started records the current process of a node.
-func (l *network) started(i int, p *process) {
+// Add starts a cluster node that other nodes reach only through the network, and does not wait
+// for it. Nodes are numbered from 0 in the order of Add. Tests use Process.Addr, which is never cut.
+func (l *Network) Add(o Options) (p *Process, announcedPort int) {
+	l.t.Helper()
+	o.Port, announcedPort = FreePorts(l.t, 1), FreePorts(l.t, 1)
+	o.Args = append([]string{"--cluster-announce-ip", "127.0.0.1",
+		"--cluster-announce-port", strconv.Itoa(announcedPort),
+		"--cluster-announce-bus-port", strconv.Itoa(announcedPort + config.BusOffset)}, o.Args...)
+	p = Prepare(l.t, o)
+	l.members = append(l.members, &member{Process: p, announced: announcedPort})
+	l.mu.Lock()
+	l.mu.pids = append(l.mu.pids, 0)
+	l.mu.Unlock()
+	l.Start(len(l.members) - 1)
+	return p, announcedPort
+}
+
+// Addrs returns the addresses by which the nodes know each other.
+func (l *Network) Addrs() []string {
+	var out []string
+	for _, m := range l.members {
+		out = append(out, fmt.Sprintf("127.0.0.1:%d", m.announced))
+	}
+	return out
+}
+
+// Start starts the process of node i. REQUIRES: it is not running.
+func (l *Network) Start(i int) {
+	l.t.Helper()
+	m := l.members[i]
+	if m.lns == nil {
+		m.lns = []net.Listener{l.listen(i, m.announced, m.Port), l.listen(i, m.announced+config.BusOffset, m.Port+config.BusOffset)}
+	}
+	m.Start()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.mu.pids[i] = p.PID()
+	l.mu.pids[i] = m.PID()
 }
 
-// setCut cuts or restores the direction from one node to another.
-func (l *network) setCut(from, to int, cut bool) {
+// Refuse makes node i refuse connections until Start, as a machine does on which the process has
+// ended. Without Refuse, other nodes learn of the end only by their timeouts.
+func (l *Network) Refuse(i int) {
+	m := l.members[i]
+	for _, ln := range m.lns {
+		_ = ln.Close()
+	}
+	m.lns = nil
+}
+
+// SetCut cuts or restores the direction from one node to another.
+func (l *Network) SetCut(from, to int, cut bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if cut {
@@ -83,15 +111,15 @@ func (l *network) setCut(from, to int, cut bool) {
 	l.mu.changed.Broadcast()
 }
 
-// repair restores all directions.
-func (l *network) repair() {
+// Repair restores all directions.
+func (l *Network) Repair() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	clear(l.mu.cut)
 	l.mu.changed.Broadcast()
 }
 
-func (l *network) close() {
+func (l *Network) close() {
 	close(l.over)
 	l.mu.Lock()
 	l.mu.closed = true
@@ -100,19 +128,18 @@ func (l *network) close() {
 	}
 	l.mu.changed.Broadcast()
 	l.mu.Unlock()
-	for _, ln := range l.lns {
-		_ = ln.Close()
+	for i := range l.members {
+		l.Refuse(i)
 	}
 	l.wg.Wait()
 }
 
-func (l *network) listen(to, announced, port int) {
+func (l *Network) listen(to, announced, port int) net.Listener {
 	l.t.Helper()
 	ln, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", announced))
 	if err != nil {
 		l.t.Fatal(err)
 	}
-	l.lns = append(l.lns, ln)
 	l.wg.Go(func() {
 		for {
 			c, err := ln.Accept()
@@ -122,10 +149,11 @@ func (l *network) listen(to, announced, port int) {
 			l.wg.Go(func() { l.serve(c, to, port) })
 		}
 	})
+	return ln
 }
 
 // hold registers a connection, so that close can close it.
-func (l *network) hold(c net.Conn) bool {
+func (l *Network) hold(c net.Conn) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.mu.closed {
@@ -136,14 +164,14 @@ func (l *network) hold(c net.Conn) bool {
 	return true
 }
 
-func (l *network) drop(c net.Conn) {
+func (l *Network) drop(c net.Conn) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.mu.conns, c)
 	_ = c.Close()
 }
 
-func (l *network) serve(c net.Conn, to, port int) {
+func (l *Network) serve(c net.Conn, to, port int) {
 	if !l.hold(c) {
 		return
 	}
@@ -176,7 +204,7 @@ func (l *network) serve(c net.Conn, to, port int) {
 }
 
 // relay copies data from src to dst until either side ends.
-func (l *network) relay(dst, src net.Conn, way func() (from, to int)) {
+func (l *Network) relay(dst, src net.Conn, way func() (from, to int)) {
 	defer dst.Close()
 	defer src.Close()
 	buf := make([]byte, 32<<10)
@@ -197,7 +225,7 @@ func (l *network) relay(dst, src net.Conn, way func() (from, to int)) {
 }
 
 // pass waits until the direction is open. It returns false if the test is over.
-func (l *network) pass(way func() (from, to int)) bool {
+func (l *Network) pass(way func() (from, to int)) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for len(l.mu.cut) > 0 && !l.mu.closed {
@@ -219,7 +247,7 @@ type walk struct {
 }
 
 // owner returns the node that has the connection with this local port, or -1.
-func (l *network) owner(port int) int {
+func (l *Network) owner(port int) int {
 	l.mu.Lock()
 	if l.mu.next == nil {
 		l.mu.next = &walk{}
@@ -273,13 +301,4 @@ func owners(pids []int) map[int]int {
 		}
 	}
 	return owner
-}
-
-// addrs returns the addresses by which the nodes know each other.
-func (l *network) addrs(n nodes) []string {
-	var out []string
-	for _, p := range n {
-		out = append(out, fmt.Sprintf("127.0.0.1:%d", p.announced))
-	}
-	return out
 }
