@@ -28,7 +28,7 @@ type Client interface {
 	// parked, whatever the reason. Commands that block on keys call BlockOn instead.
 	Block(deadline time.Time, resume func(out *resp.Writer, timedOut bool) (done bool), onEnd func()) (wake func())
 	// RunNested runs the command that Ctx.RunNested has begun, if the server's state allows it. An
-	// error replaces the reply.
+	// error replaces the reply. It sets Nested.Wrote.
 	RunNested(c *Ctx) error
 	// Hijack takes the connection from the server after this command. The server sends the
 	// output so far, then calls take in a new goroutine with the socket and the bytes that it

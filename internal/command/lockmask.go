@@ -41,3 +41,23 @@ func (c *Ctx) maskOf(keys []KeyRef) (m engine.ShardMask) {
 	}
 	return m
 }
+
+// MayLockArg reports whether argument i can decide which shards a request locks, whatever the other
+// arguments are. With orLater it asks that of all arguments from i on. REQUIRES: LocksOnlyKeys.
+func (s *Spec) MayLockArg(i int, orLater bool) bool {
+	for _, k := range s.Keys {
+		switch {
+		case k.Keyword != "" || k.UseCount: // only the arguments say where the keys are
+			return true
+		case k.Last >= 0 && i > k.Begin+k.Last:
+		case orLater, i >= k.Begin && (i-k.Begin)%max(k.Step, 1) == 0:
+			return true
+		}
+	}
+	return false
+}
+
+// LocksOnlyKeys reports whether a request locks no shards but those of the keys that s.Keys describe.
+func (s *Spec) LocksOnlyKeys() bool {
+	return s.ShardsFor == nil && s.FindKeys == nil && s.Shards != ShardsAll
+}

@@ -10,15 +10,16 @@ import (
 )
 
 var (
-	// ErrAgain is returned by a handler that has changed nothing and needs more shards than
-	// LockMask said. LockMask now returns them all. The command arrives again.
+	// ErrAgain is returned by a handler that has changed nothing and needs other shards than
+	// LockMask said. The command arrives again.
 	ErrAgain = errors.New("command: more shards are needed")
-	// ErrMoreShards is returned by RunNested for a command whose shards are not held.
-	ErrMoreShards = errors.New("command: the shards of a nested command are not held")
+	// errNotHeld is a bug of the outer handler, whose shards must cover all commands that it runs.
+	errNotHeld = errors.New("command: the shards of a nested command are not held")
 )
 
 // Nested is what a handler keeps that runs other commands, as a script does with redis.call. Their
-// effects join the block of the execution, so replicas apply all of them or none.
+// effects join the block of the execution, so replicas apply all of them or none. The handler holds
+// the shards of all of them from its start.
 //
 //	c.EnterNested(n)
 //	c.RunNested(spec, args)    once for each command; n.Out has the reply
@@ -35,9 +36,11 @@ type Nested struct {
 	// Slot is the slot of the keys so far. HasSlot: there is one.
 	Slot    slots.Slot
 	HasSlot bool
-	// Wrote is set when a command that writes was run, and Sent when one has reached others in any
-	// way: the handler must not run from its start again.
-	Wrote, Sent bool
+	// Declared is set if all keys that the commands use are keys of the outer command, and Single if
+	// there is only one command.
+	Declared, Single bool
+	// Wrote is set once a command that writes has been admitted.
+	Wrote bool
 	// Key is a key of the outer command, and KeySlot its slot: others will use it, too, and need not compute
 	// that again. Its bytes do not change before Reset.
 	Key     []byte
@@ -62,7 +65,7 @@ type outer struct {
 func (n *Nested) Reset() {
 	n.Out.Buf, n.Out.RESP3 = n.Out.Buf[:0], false
 	n.DB, n.Slot, n.HasSlot = 0, 0, false
-	n.AllowOOM, n.OneSlot, n.Wrote, n.Sent = false, false, false, false
+	n.AllowOOM, n.OneSlot, n.Wrote = false, false, false
 	n.Key = nil
 }
 
@@ -81,7 +84,7 @@ func (c *Ctx) LeaveNested() {
 }
 
 // RunNested runs a command, which does not block. Its reply is in Nested.Out, unless it returns an
-// error. After ErrSlow and ErrMoreShards it has changed nothing. REQUIRES: EnterNested.
+// error. After ErrSlow it has changed nothing. REQUIRES: EnterNested.
 func (c *Ctx) RunNested(spec *Spec, args [][]byte) error {
 	key := spec.firstKey
 	if key != 0 {
@@ -91,7 +94,7 @@ func (c *Ctx) RunNested(spec *Spec, args [][]byte) error {
 	}
 	mask, _ := c.LockMask() // keys that cannot be found are an error of the handler
 	if mask&^c.execution.held != 0 {
-		return ErrMoreShards
+		return errNotHeld
 	}
 	n, begin := c.Nested, len(c.events)
 	var err error
@@ -99,13 +102,12 @@ func (c *Ctx) RunNested(spec *Spec, args [][]byte) error {
 		err = c.Client.RunNested(c)
 	} else {
 		c.DB = c.In(n.DB)
+		n.Wrote = n.Wrote || spec.Flags&Write != 0
 		err = c.Call()
 	}
 	if err == ErrSlow {
 		return err
 	}
-	n.Wrote = n.Wrote || spec.Flags&Write != 0
-	n.Sent = n.Sent || spec.Flags&(Write|MayReplicate|PubSub) != 0
 	for i := range c.events[begin:] { // the arguments end with the handler
 		e := &c.events[begin+i]
 		e.key = bytes.Clone(e.key)
@@ -119,45 +121,6 @@ func (n *Nested) slotOf(key []byte) slots.Slot {
 		return n.KeySlot
 	}
 	return slots.Of(key)
-}
-
-// OwnAll makes an owner the owner of all shards. It waits for other owners. Two that did so could
-// wait for each other: the second one gets false, and no shard.
-func (c *Ctx) OwnAll() bool {
-	more := c.Keyspace.AllShards() &^ c.execution.held
-	if more == 0 {
-		return true
-	}
-	if !c.Keyspace.OwnMore(more) {
-		return false
-	}
-	c.execution.held |= more
-	return true
-}
-
-// TryOwnAll is OwnAll for a caller that can begin again: it gets false if a shard has another owner.
-func (c *Ctx) TryOwnAll() bool {
-	more := c.Keyspace.AllShards() &^ c.execution.held
-	if !c.Keyspace.TryLock(more, nil) {
-		return false
-	}
-	c.Keyspace.OwnLocked(more)
-	c.execution.held |= more
-	return true
-}
-
-// Release gives up the shards of an owner but those of keep. REQUIRES: it has changed nothing.
-func (c *Ctx) Release(keep engine.ShardMask) {
-	more := c.execution.held &^ keep
-	c.execution.held &= keep
-	c.Keyspace.Disown(more)
-}
-
-// OwnHere makes c the owner of its shards without leaving the goroutine, for a handler that cannot
-// return ErrSlow.
-func (c *Ctx) OwnHere() {
-	c.Keyspace.OwnLocked(c.execution.held)
-	c.Owner = true
 }
 
 // Locked returns the shards that the execution holds.

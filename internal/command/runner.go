@@ -81,18 +81,17 @@ func (r *Runner) Start(c *Ctx) {
 func (r *Runner) Run(c *Ctx, held engine.ShardMask) (done bool) {
 	c.Hold(held)
 	if !c.execution.appended {
-		owner := c.Owner
 		err := c.Call()
-		if err == ErrSlow && !owner {
+		if err == ErrSlow && !c.Owner {
 			return false
 		}
 		c.execution.err = err
 	}
-	return r.Finish(c, c.execution.held) // the handler may have changed them
+	return r.Finish(c, held)
 }
 
-// Hold tells c which shards the execution holds. Run does it by itself. A handler may add some.
-func (c *Ctx) Hold(held engine.ShardMask) { c.execution.held |= held }
+// Hold tells c which shards the execution holds. Run does it by itself.
+func (c *Ctx) Hold(held engine.ShardMask) { c.execution.held = held }
 
 // Call calls the handler of the command that Begin has set, and notes what has changed. After
 // ErrSlow the command has changed nothing. REQUIRES: its shards locked, or owned with c.Owner
@@ -119,7 +118,6 @@ func (c *Ctx) Call() error {
 // Finish ends an execution after the last Call. It returns false if the caller must continue as
 // an owner of the shards. REQUIRES: as for Run.
 func (r *Runner) Finish(c *Ctx, held engine.ShardMask) (done bool) {
-	held |= c.execution.held
 	if !c.execution.appended {
 		if r.Seen != nil && c.Client != nil && (c.Block == nil || c.Block.Empty()) {
 			c.execution.offset = r.Seen(c)

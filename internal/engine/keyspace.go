@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math/bits"
 	"runtime"
-	"sync"
 	"sync/atomic"
 
 	"github.com/redwingdb/redwing/internal/engine/arena"
@@ -93,7 +92,6 @@ type Keyspace struct {
 	snapshotNanos atomic.Int64 // see Stats
 	snapshotBegun func(nanos int64)
 	scanBudget    scanBudget
-	owningMore    sync.Mutex // see OwnMore
 	pressure      pressure
 	nextStep      atomic.Uint32
 }

@@ -102,17 +102,6 @@ func (k *Keyspace) OwnLocked(m ShardMask) {
 	k.Unlock(m)
 }
 
-// OwnMore is Own for a caller that owns other shards. Two such callers could wait for each other, so
-// the second one gets false and nothing.
-func (k *Keyspace) OwnMore(m ShardMask) bool {
-	if !k.owningMore.TryLock() {
-		return false
-	}
-	defer k.owningMore.Unlock()
-	k.Own(m)
-	return true
-}
-
 // Disown releases the shards of m, which the caller owns, and wakes the waiters.
 func (k *Keyspace) Disown(m ShardMask) {
 	for rest := uint64(m); rest != 0; rest &= rest - 1 {

@@ -9,7 +9,8 @@
 // A script's way through the files: lexer and parser (with statements and expressions) read it
 // once, and generate, operands and operators make its instructions (code) meanwhile. The loop
 // carries them out and leaves the rare ones to slow. Calls and their frames are in call and
-// thread, coroutines in coroutine, metamethods in operations, and errors in errors and names.
+// thread, coroutines in coroutine, metamethods in operations, and errors in errors and names. analyze
+// finds out from the instructions what a script may pass to its host.
 //
 // No script can end the process: recursion, memory and time are bounded. A State serves one
 // goroutine at a time; only Pause and Kill may be called from others.

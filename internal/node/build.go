@@ -77,6 +77,7 @@ func (n *Node) buildData() error {
 }
 
 func (n *Node) closeData() {
+	n.scripts.Close()
 	if n.saves != nil {
 		n.saves.Close()
 	}

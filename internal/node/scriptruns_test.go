@@ -70,9 +70,9 @@ func TestLongScripts(t *testing.T) {
 	eventually(t, "UNKILLABLE", func() bool { return strings.HasPrefix(errorOf(other.do("script", "kill")), "UNKILLABLE") })
 }
 
-// TestFirstRunLendsShards checks that a long script holds up only those who need its keys, also when it
-// runs for the first time and nothing is known of it.
-func TestFirstRunLendsShards(t *testing.T) {
+// TestDeclaredKeysLockOnlyTheirShards checks that a long script holds up only those who need its keys, from
+// its first run on.
+func TestDeclaredKeysLockOnlyTheirShards(t *testing.T) {
 	r, port := startForScripts(t, "--busy-reply-threshold", "100")
 	defer r.end()
 	runner, other := dialScripts(t, port), dialScripts(t, port)
@@ -121,21 +121,100 @@ func TestKillBeforeBusy(t *testing.T) {
 	}
 }
 
-// TestScriptAfterWriteInCallback checks that a script that can neither stop nor begin again is ended.
-func TestScriptAfterWriteInCallback(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes five seconds")
+// TestLongCallbackAfterWrite checks that a script leaves its event loop from within a Go function, also
+// after a write.
+func TestLongCallbackAfterWrite(t *testing.T) {
+	for _, forever := range []string{
+		"table.sort({3,2,1}, function() while true do end end)",
+		"string.rep('a',30):find(string.rep('a*',30)..'b')",
+	} {
+		r, port := startForScripts(t, "--busy-reply-threshold", "20", "--io-threads", "1")
+		runner, other := dialScripts(t, port), dialScripts(t, port)
+		runner.send("eval", "redis.call('set',KEYS[1],'v') "+forever, "1", "k")
+		eventually(t, forever, func() bool { return strings.HasPrefix(errorOf(other.do("script", "kill")), "UNKILLABLE") })
+		r.end()
 	}
+}
+
+// TestSlowCommandInCallback checks that a run goes on in the middle of a callback after a command that
+// is too long for an event loop.
+func TestSlowCommandInCallback(t *testing.T) {
 	r, port := startForScripts(t)
 	defer r.end()
 	c := dialScripts(t, port)
-	got := errorOf(c.do("eval", "redis.call('set',KEYS[1],'v') table.sort({3,2,1}, function() while true do end end)", "1", "k"))
-	if !strings.Contains(got, "ran too long inside a callback") {
-		t.Error(got)
+	c.mustRun("eval", "for i=1,20000 do redis.call('sadd',KEYS[1],i) end", "1", "s")
+	const script = "redis.call('incr',KEYS[2]) return (string.gsub('a b','%a',function() return #redis.call('smembers',KEYS[1]) end))"
+	if got := c.do("eval", script, "2", "s", "n"); got != "20000 20000" || c.do("get", "n") != "1" {
+		t.Errorf("%v, after %v runs", got, c.do("get", "n"))
 	}
-	if got := c.do("get", "k"); got != "v" {
-		t.Error(got)
+}
+
+// TestScriptsNeverStopHalfway lets several clients at once pop the name of a list, work for a while, and push
+// to that list. An earlier run has used only its declared keys.
+func TestScriptsNeverStopHalfway(t *testing.T) {
+	r, port := startForScripts(t)
+	defer r.end()
+	const body = "local j=redis.call('lpop',KEYS[1]) if j then for i=1,2e6 do end %s end return 1"
+	const push = "redis.call('rpush',j,'job')"
+	c := dialScripts(t, port)
+	for i, x := range []struct {
+		push     string
+		function bool
+		inMulti  bool
+	}{
+		{push: push},
+		{push: push, inMulti: true},
+		{push: push, function: true},
+		{push: "string.gsub('x','x',function() " + push + " end)"},
+		{push: "redis.call('dbsize') " + push},
+		{push: "KEYS[1]=j redis.call('rpush',KEYS[1],'job')"},
+	} {
+		runners := make([]*scriptClient, 4)
+		requests := make([][]string, len(runners))
+		for n := range runners {
+			script, queue := fmt.Sprintf(body, x.push)+" -- "+strconv.Itoa(i), fmt.Sprint("queue", n)
+			runners[n], requests[n] = dialScripts(t, port), []string{"eval", script, "1", queue}
+			if x.function {
+				name := fmt.Sprint("f", n)
+				c.mustRun("function", "load", fmt.Sprintf("#!lua name=%s\nredis.register_function('%[1]s',function(KEYS) %s\nend)", name, script))
+				requests[n] = []string{"fcall", name, "1", queue}
+			}
+			c.mustRun(requests[n]...)
+			c.mustRun("rpush", queue, fmt.Sprint("jobs", n))
+		}
+		var wg sync.WaitGroup
+		for n, runner := range runners {
+			wg.Go(func() {
+				if !x.inMulti {
+					runner.mustRun(requests[n]...)
+					return
+				}
+				runner.do("multi")
+				runner.do(requests[n]...)
+				runner.mustRun("exec")
+			})
+		}
+		wg.Wait()
+		for n := range runners {
+			if got := c.do("lpop", fmt.Sprint("jobs", n)); got != "job" {
+				t.Errorf("%+v: job %d is lost", x, n)
+			}
+		}
 	}
+}
+
+// TestScriptLoadedInMulti runs a script that is unknown when EXEC takes its shards.
+func TestScriptLoadedInMulti(t *testing.T) {
+	r, port := startForScripts(t)
+	defer r.end()
+	c := dialScripts(t, port)
+	const script = "return redis.call('incr',KEYS[1])"
+	name := c.do("script", "load", script).(string)
+	c.do("script", "flush")
+	c.do("multi")
+	c.do("script", "load", script)
+	c.do("evalsha", name, "1", "k")
+	c.mustRun("exec")
 }
 
 // TestScriptsAndOwners runs scripts with declared and undeclared keys, long ones and transactions side by
@@ -267,9 +346,30 @@ func TestScriptServesBlockedClients(t *testing.T) {
 	}
 }
 
+// TestShutdownAwaitsScript checks that a shutdown saves no half of a script that is not busy.
+func TestShutdownAwaitsScript(t *testing.T) {
+	port := freePort(t)
+	args := []string{"--port", strconv.Itoa(port), "--dir", t.TempDir(), "--appendonly", "yes", "--busy-reply-threshold", "0"}
+	r := start(t, args...)
+	runner, other := dialScripts(t, port), dialScripts(t, port)
+	runner.send("eval", `local function now() local t = redis.call('time') return t[1] + t[2]/1e6 end
+		redis.call('set',KEYS[1],'half')
+		local began = now() while now() < began + 0.5 do end
+		redis.call('set',KEYS[1],'whole')`, "1", "k")
+	eventually(t, "the first write", func() bool { return strings.Contains(fmt.Sprint(other.do("info", "keyspace")), "keys=1") })
+	r.end()
+	r = start(t, args...)
+	defer r.end()
+	c := dialScripts(t, port)
+	eventually(t, "loaded", func() bool { return errorOf(c.do("get", "k")) == "" })
+	if got := c.do("get", "k"); got != "whole" {
+		t.Errorf("k is %v", got)
+	}
+}
+
 // TestShutdownEndsScripts checks that a script without an end does not keep a node from ending.
 func TestShutdownEndsScripts(t *testing.T) {
-	r, port := startForScripts(t)
+	r, port := startForScripts(t, "--busy-reply-threshold", "200")
 	c := dialScripts(t, port)
 	c.send("eval", "redis.call('set','k','v') while true do end", "0")
 	time.Sleep(50 * time.Millisecond)

@@ -1,12 +1,11 @@
 package scripting
 
 import (
-	"bytes"
 	"math"
-	"slices"
 	"strconv"
-	"time"
 	"unsafe"
+
+	"go.uber.org/zap"
 
 	"github.com/redwingdb/redwing/internal/command"
 	"github.com/redwingdb/redwing/internal/double"
@@ -23,7 +22,6 @@ var (
 	errWrongArity    = resp.NewError("ERR Wrong number of args calling Redis command from script")
 	errNotFromScript = resp.NewError("ERR This Redis command is not allowed from script")
 	errNoWrites      = resp.NewError("ERR Write commands are not allowed from read-only scripts.")
-	errUndeclared    = resp.NewError("ERR Script used a key that it has not declared in KEYS, where it cannot wait for it. The next run can.")
 )
 
 // machineOf returns the machine that runs the script.
@@ -62,19 +60,18 @@ func (m *machine) call(c *lua.Call) (v lua.Value, failed bool) {
 	if e != nil {
 		return errorTable(c, e.Error(), true), true
 	}
-	if m.lent && spec.Flags&(command.Write|command.MayReplicate|command.PubSub) != 0 {
-		m.takeBack(c)
-	}
-	if m.offLoop && !m.nested.Wrote && spec.Flags&command.Write != 0 {
-		m.willWrite()
-		c.Check()
-	}
-	if !m.script.narrow.Load() && !m.script.wide.Load() && !m.declared(spec) {
-		m.script.wide.Store(true)
-	}
 	for {
+		first := m.offLoop && !m.nested.Wrote && spec.Flags&command.Write != 0
+		if first {
+			m.setWrote(true) // from here on SCRIPT KILL leaves the run alone
+			c.Check()
+		}
 		m.nested.Out.Buf = m.nested.Out.Buf[:0]
-		switch err := m.ctx.RunNested(spec, m.args); err {
+		err := m.ctx.RunNested(spec, m.args)
+		if first {
+			m.setWrote(m.nested.Wrote) // the write may have been refused
+		}
+		switch err {
 		case nil:
 			return m.readReply(c)
 		case command.ErrSlow:
@@ -82,92 +79,17 @@ func (m *machine) call(c *lua.Call) (v lua.Value, failed bool) {
 				m.paused = true
 				return lua.Nil, false
 			}
-			m.ctx.OwnHere()
-		case command.ErrMoreShards:
-			if e := m.getShards(c); e != nil {
-				return errorTable(c, e.Error(), true), true
-			}
-			if m.paused {
-				return lua.Nil, false
-			}
+			m.suspend()
+			c.Check()
 		default:
 			e, ok := command.ErrorReply(err)
 			if !ok {
+				m.runtime.log.Error("command of a script failed", zap.String("command", spec.FullName()), zap.Error(err))
 				e = resp.ErrInternal
 			}
 			return errorTable(c, e.Error(), true), true
 		}
 	}
-}
-
-// getShards gets all shards, or makes the run begin again with them: it does not return then.
-func (m *machine) getShards(c *lua.Call) *resp.Error {
-	m.script.wide.Store(true)
-	switch {
-	case m.alone && !m.nested.Wrote && !m.nested.Sent:
-		m.end(forShards)
-		c.Check()
-	case !m.offLoop && c.Pause():
-		m.paused = true
-		return nil
-	case m.offLoop && m.ctx.OwnAll():
-		m.watched.shards.Store(uint64(m.ctx.Locked()))
-		return nil
-	case !m.offLoop && m.ownInPlace():
-		return nil
-	}
-	return errUndeclared
-}
-
-// ownInPlace gets all shards in a callback, where the run can't leave its event loop. It waits only for a
-// short time, since their owners may in turn wait for the connections of this loop.
-func (m *machine) ownInPlace() bool {
-	if !m.ctx.Owner {
-		m.ctx.OwnHere()
-	}
-	for end := time.Now().Add(inPlaceTime); !m.ctx.TryOwnAll(); time.Sleep(inPlaceTime / 1000) {
-		if time.Now().After(end) {
-			return false
-		}
-	}
-	return true
-}
-
-// lend releases the shards that a long run may not need: all but those of its declared keys. Until it
-// writes it can begin again if it does need them.
-func (m *machine) lend(c *command.Ctx) {
-	s := m.script
-	if s.narrow.Load() || s.wide.Load() || s.keep.Load() || !m.alone || m.nested.Wrote || m.nested.Sent {
-		return
-	}
-	c.Release(declaredShards(c, m.keys))
-	m.lent = true
-}
-
-// takeBack gets all shards before the first write, since a run that has written can't begin again. If
-// one has another owner, the run begins again and keeps them: takeBack does not return then.
-func (m *machine) takeBack(c *lua.Call) {
-	if !m.ctx.TryOwnAll() {
-		m.script.keep.Store(true)
-		m.end(forShards)
-		c.Check()
-	}
-	m.lent = false
-	m.watched.shards.Store(uint64(m.ctx.Locked()))
-}
-
-// declared reports whether a command uses no keys but those of KEYS.
-func (m *machine) declared(spec *command.Spec) bool {
-	if spec.Shards == command.ShardsAll || spec.ShardsFor != nil {
-		return false
-	}
-	refs, _ := spec.AppendKeys(nil, m.args)
-	for _, k := range refs {
-		if !slices.ContainsFunc(m.keys, func(key []byte) bool { return bytes.Equal(key, m.args[k.Arg]) }) {
-			return false
-		}
-	}
-	return true
 }
 
 // readArguments makes the arguments of c those of a command. Strings are not copied.

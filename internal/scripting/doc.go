@@ -6,17 +6,12 @@
 // transaction whose commands come one by one (command.Nested): their effects are one block, so
 // replicas and the append-only file never see the script itself.
 //
-// A run locks the data shards of its declared keys. Three things make it go on elsewhere:
+// A run holds all data shards that it can need before it begins, and never asks for another. They are
+// the shards of its declared keys if its code proves that it uses no others (proof.go), and otherwise all.
+// So no run waits or fails for a lock halfway, and no two wait for each other.
 //
-//	it runs for more than a turn, or a command   the handler returns ErrSlow, the locks become
-//	is too long for a mutex                      ownership, and the same run goes on off the loop
-//	it uses a key that it has not declared       it begins again with all shards, if it has changed
-//	                                             nothing; else it waits for them off the loop
-//	it can't stop where it is, in a callback     it begins again off the loop, if it has changed
-//	                                             nothing; else it is ended when it becomes busy
-//
-// The first run of a script takes all shards, since nothing is known of its keys. If it is long, it lends
-// those that it has not declared to others until it writes.
+// A run that lasts for more than a turn, or whose command is too long for a mutex, stops where it is.
+// The handler returns ErrSlow, the locks become ownership, and the same run goes on off the event loop.
 //
 // A function library has a machine of its own, whose locals stay from call to call. A call holds the data
 // shard of the library's name, so there is one at a time. The libraries are a registry that never
@@ -24,7 +19,8 @@
 // (Runtime implements persist.Libraries) and the effects of functions.
 //
 // Files in reading order: specs.go and eval.go have the commands, script.go and cache.go the compiled
-// scripts, machine.go a run, call.go redis.call, reply.go its replies, result.go the reply to the
-// client, library.go the rest of redis, watch.go runs that take long; functions.go
-// the libraries and FCALL, functionload.go how a library is loaded, functionspecs.go FUNCTION.
+// scripts, proof.go their shards, machine.go a run, call.go redis.call, reply.go its replies, result.go the
+// reply to the client, library.go the rest of redis, watch.go and coroutine.go runs that take long;
+// functions.go the libraries and FCALL, functionload.go how a library is loaded, functionspecs.go
+// FUNCTION.
 package scripting

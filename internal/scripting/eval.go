@@ -4,7 +4,6 @@ import (
 	"github.com/redwingdb/redwing/internal/command"
 	"github.com/redwingdb/redwing/internal/engine"
 	"github.com/redwingdb/redwing/internal/resp"
-	"github.com/redwingdb/redwing/internal/slots"
 )
 
 // Source of the texts: Redis 7.2, eval.c, evalGenericCommand, and script.c, scriptPrepareForRun.
@@ -66,38 +65,23 @@ func (v *evaluation) script(c *command.Ctx) (*script, *resp.Error) {
 	return v.find(c.Args[1])
 }
 
-// shards is Spec.ShardsFor: the shards of the keys, or all for a script that may use others.
+// shards is Spec.ShardsFor.
 func (v *evaluation) shards(c *command.Ctx) engine.ShardMask {
 	n, e := numKeys(c.Args)
 	if e != nil {
 		return 0
 	}
 	s, e := v.script(c)
-	if e != nil {
-		return 0
-	}
-	return s.shards(c, c.Args[3:3+n])
-}
-
-// shards returns the shards of the declared keys, or all if s may use others.
-func (s *script) shards(c *command.Ctx, keys [][]byte) engine.ShardMask {
-	if s.wide.Load() || !s.narrow.Load() || c.Client == nil { // a stream can't begin it again
+	switch {
+	case e == nil:
+		return s.shards(c, n)
+	case c.Prepared == nil: // within EXEC: the script may be loaded by the time its turn comes
 		return c.Keyspace.AllShards()
 	}
-	if len(keys) == 0 {
-		return 0
-	}
-	return c.Keyspace.Mask(c.Slot(firstKey)) | declaredShards(c, keys[1:])
+	return 0
 }
 
-func declaredShards(c *command.Ctx, keys [][]byte) (mask engine.ShardMask) {
-	for _, key := range keys {
-		mask |= c.Keyspace.Mask(slots.Of(key))
-	}
-	return mask
-}
-
-// run is the handler. After ErrSlow c.Prepared is the run that goes on, or the script.
+// run is the handler. After ErrSlow c.Prepared may be the run that goes on.
 func (v *evaluation) run(c *command.Ctx) error {
 	prepared := c.Prepared
 	if m, ok := prepared.(*machine); ok {
@@ -117,8 +101,7 @@ func (v *evaluation) run(c *command.Ctx) error {
 		return errReadOnlyEval
 	case v.runtime.o.Cluster && s.options&noCluster != 0:
 		return errNoCluster
-	case (s.slow.Load() || c.Client == nil) && !c.Owner: // a stream can't go on with half a run
-		c.Prepared = s
+	case c.Client == nil && !c.Owner: // a stream can't go on with half a run
 		return command.ErrSlow
 	}
 	code, e := v.runtime.cache.code(s)

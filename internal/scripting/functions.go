@@ -160,47 +160,50 @@ type fcall struct {
 	readOnly bool
 }
 
-// Source of the texts: Redis 7.2, functions.c, fcallCommandGeneric.
-var (
-	errBadNumKeys   = resp.NewError("ERR Bad number of keys provided")
-	errLibraryTaken = resp.NewError("ERR The function's library was replaced, and cannot be waited for. Call it again.")
-)
+// Source of the text: Redis 7.2, functions.c, fcallCommandGeneric.
+var errBadNumKeys = resp.NewError("ERR Bad number of keys provided")
 
 // prepare is Spec.Prepare: a function is admitted by its own flags.
 func (v *fcall) prepare(of command.Flags) func(args [][]byte) (any, command.Flags) {
 	return func(args [][]byte) (any, command.Flags) {
-		if f, e := v.runtime.functions.Load().function(args[1]); e == nil {
-			return nil, f.flags(of)
+		f, e := v.runtime.functions.Load().function(args[1])
+		if e != nil {
+			return e, of
 		}
-		return nil, of
+		return f, f.flags(of)
 	}
 }
 
 // shards is Spec.ShardsFor: that of the library, and those of an EVAL. There is at least one, so that
-// no library is loaded while the function runs.
+// no library is loaded while the function runs. Until they are locked the function can be replaced by one
+// that needs others. A single call then arrives again; an EXEC cannot, so it takes all.
 func (v *fcall) shards(c *command.Ctx) engine.ShardMask {
-	f, e := v.runtime.functions.Load().function(c.Args[1])
-	if e != nil {
-		return c.Keyspace.Mask(0)
+	switch f := c.Prepared.(type) {
+	case *function:
+		n, _ := numKeys(c.Args)
+		return c.Keyspace.Mask(f.lib.slot) | f.shards(c, n)
+	case *resp.Error:
+		return 0
 	}
-	n, e := numKeys(c.Args)
-	own := c.Keyspace.Mask(f.lib.slot)
-	if e != nil {
-		return own
-	}
-	return own | f.shards(c, c.Args[3:3+n])
+	return c.Keyspace.AllShards()
 }
 
 // run is the handler. After ErrSlow c.Prepared may be the run that goes on.
 func (v *fcall) run(c *command.Ctx) error {
 	prepared := c.Prepared
 	c.Prepared = nil
-	if m, ok := prepared.(*machine); ok {
-		return m.resume(c)
+	switch p := prepared.(type) {
+	case *machine:
+		return p.resume(c)
+	case *resp.Error:
+		return p
 	}
 	f, e := v.runtime.functions.Load().function(c.Args[1])
-	if e != nil {
+	switch {
+	case e != nil:
 		return e
+	case prepared != nil && prepared != f:
+		return command.ErrAgain
 	}
 	n, e := numKeys(c.Args)
 	switch {
@@ -212,14 +215,8 @@ func (v *fcall) run(c *command.Ctx) error {
 		return errReadOnlyEval
 	case v.runtime.o.Cluster && f.options&noCluster != 0:
 		return errNoCluster
-	}
-	// Another library may have got the function since the shards were chosen.
-	replaced := c.Locked()&c.Keyspace.Mask(f.lib.slot) == 0
-	switch {
-	case (replaced || f.slow.Load()) && !c.Owner:
+	case c.Client == nil && !c.Owner: // a stream can't go on with half a run
 		return command.ErrSlow
-	case replaced && !c.OwnAll():
-		return errLibraryTaken
 	}
 	m, e := f.lib.ready()
 	if e != nil {

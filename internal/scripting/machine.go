@@ -28,11 +28,10 @@ type machine struct {
 	script  *script
 	request [][]byte // the command that runs it
 	noWrite bool     // EVAL_RO, or the script says so
-	alone   bool     // no function, and not within EXEC: the run may begin again
-	offLoop bool     // it may wait for others
-	lent    bool     // it has released the shards of other keys, until it writes
+	offLoop bool     // it holds up no event loop
 	ended   ending
-	keys    [][]byte // the declared ones
+	// coroutine carries the run while it is on an event loop, unless the script is pausable.
+	coroutine *coroutine
 
 	paused  bool        // redis.call has stopped the run, to be called again
 	results []lua.Value // of a run that has ended, if its reply could not be written on the event loop
@@ -50,11 +49,8 @@ type ending uint8
 
 const (
 	notEnded ending = iota
-	forShards
-	forLoop
 	byUser
 	byNode
-	stuck
 )
 
 // watched is what other goroutines see of a run.
@@ -73,7 +69,7 @@ type watched struct {
 // newMachine returns a machine whose global redis is api.
 func newMachine(r *Runtime, api *lua.Table) *machine {
 	m := &machine{runtime: r}
-	m.state = lua.NewState(lua.Options{Paused: m.cannotPause, Budget: &r.budget})
+	m.state = lua.NewState(lua.Options{Paused: m.suspend, Budget: &r.budget})
 	m.state.User = m
 	m.state.Globals().SetString("redis", lua.TableValue(api))
 	return m
@@ -94,7 +90,7 @@ func (m *machine) start(c *command.Ctx, s *script, code *lua.Script, keys, args 
 	g.Set(nameKeys, k)
 	g.Set(nameArgv, a)
 	m.begin(c)
-	return m.finish(m.state.Run(code))
+	return m.finish(m.enter(&entry{code: code}))
 }
 
 // startFunction runs a function from its beginning. It may keep its arguments, so they are copied.
@@ -111,16 +107,15 @@ func (m *machine) startFunction(c *command.Ctx, f *function, keys, args [][]byte
 		return errArgumentMemory
 	}
 	m.begin(c)
-	return m.finish(m.state.CallFunction(f.callback, k, a))
+	return m.finish(m.enter(&entry{callback: f.callback, keys: k, args: a}))
 }
 
 // prepare sets what belongs to one run.
 func (m *machine) prepare(c *command.Ctx, s *script, keys [][]byte) {
 	m.script, m.request = s, c.Args
-	m.alone, m.offLoop, m.ended = !c.InExec && m.lib == nil, c.Owner, notEnded
-	m.keys = keys
+	m.offLoop, m.ended = c.Owner, notEnded
 	n := &m.nested
-	n.Out.RESP3, n.DB = false, c.DB.DB()
+	n.Out.RESP3, n.DB, n.Declared, n.Single = false, c.DB.DB(), s.declared, s.single
 	if len(keys) > 0 {
 		n.Key, n.KeySlot = keys[0], c.Slot(firstKey)
 	}
@@ -154,8 +149,10 @@ func (m *machine) resume(c *command.Ctx) error {
 		m.begin(c)
 		return m.finish(results, nil)
 	}
-	m.lend(c)
 	m.begin(c)
+	if m.coroutine != nil {
+		return m.finish(m.switchToCoroutine())
+	}
 	return m.finish(m.state.Resume())
 }
 
@@ -195,17 +192,9 @@ func (m *machine) finish(results []lua.Value, err error) error {
 		}
 	}
 	m.stopWatching()
-	switch {
-	case err == nil:
-		if !m.script.narrow.Load() {
-			m.script.narrow.Store(true)
-		}
+	if err == nil {
 		err = reply
-	case m.ended == forShards:
-		err = command.ErrAgain
-	case m.ended == forLoop:
-		c.Prepared, err = m.script, command.ErrSlow
-	default:
+	} else {
 		e, counted := m.raised(err)
 		if err = e; counted {
 			c.Out.Error(e)
@@ -227,7 +216,7 @@ func (m *machine) reset() {
 		m.nested.Out.Buf = nil
 	}
 	m.nested.Reset()
-	m.ctx, m.script, m.keys, m.request, m.lent = nil, nil, nil, nil, false
+	m.ctx, m.script, m.request = nil, nil, nil
 	m.runtime.release(m)
 }
 
@@ -240,7 +229,6 @@ const (
 var endings = map[ending]string{
 	byUser: "ERR Script killed by user with SCRIPT KILL...",
 	byNode: "ERR Script ended because the server shuts down.",
-	stuck:  "ERR Script ended because it ran too long inside a callback after a write. It can run longer from now on.",
 }
 
 // raised returns the reply to a script that has ended with an error. counted: it is that of a command,

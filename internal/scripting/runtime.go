@@ -39,10 +39,12 @@ type Runtime struct {
 	// functions are the libraries. Who holds any shard can rely on them.
 	functions atomic.Pointer[registry]
 
-	pool pool
+	pool       pool
+	coroutines chan *coroutine // the idle ones
 
 	watching atomic.Bool
-	ending   atomic.Bool  // see End
+	ending   atomic.Bool // see End
+	closed   atomic.Bool
 	busy     atomic.Int32 // machines whose run is busy
 	running  sync.WaitGroup
 }
@@ -62,9 +64,9 @@ func New(o Options) *Runtime {
 	if o.BusyAfter == nil {
 		o.BusyAfter = func() time.Duration { return 5 * time.Second }
 	}
-	r := &Runtime{o: o, log: o.Logger.Named("script")}
+	r := &Runtime{o: o, log: o.Logger.Named("script"), coroutines: make(chan *coroutine, maxFree)}
 	r.cache.count = o.Keyspace.CountBytes
-	r.cache.budget = &r.budget
+	r.cache.budget, r.cache.prove = &r.budget, r.prove
 	r.budget = lua.Budget{Limit: o.Memory, Held: func(change int) { o.Keyspace.CountBytes(int64(change)) }}
 	r.functions.Store(&registry{})
 	r.release(r.take()) // scripts that are compiled later know the names of its globals, see lua.Name
@@ -153,7 +155,7 @@ func (p *pool) forgetLocked(m *machine) {
 	}
 }
 
-// maxFree is how many machines are kept for later runs.
+// maxFree is how many machines, and how many coroutines, are kept for later runs.
 const maxFree = 64
 
 // machines returns all machines.

@@ -52,14 +52,7 @@ type script struct {
 	// code is what machines run. It is nil if others needed the room, see cache.code.
 	code   atomic.Pointer[lua.Script]
 	recent atomic.Bool // it has run since the cache last sought room
-	// A run takes the shards of its declared keys if an earlier one has needed no others (narrow) and
-	// none ever has (wide). All else take all shards, since a run that finds out in its middle may
-	// have to wait for others with a half of its writes done.
-	narrow, wide atomic.Bool
-	// keep is set once a run could not get back the shards that it had lent.
-	keep atomic.Bool
-	// slow is set once a run took long where it could not stop: later ones begin off the loop.
-	slow atomic.Bool
+	proof
 }
 
 // newScript returns a script with a text, which it copies, and its code.

@@ -11,17 +11,15 @@ import (
 const (
 	// turnTime is after which time a run makes way for the other connections of its event loop.
 	turnTime = 2 * time.Millisecond
-	// inPlaceTime is how long a callback may wait for others on an event loop.
-	inPlaceTime = 100 * time.Millisecond
 	// lookTime is how often the watcher looks while all runs are short. Each look costs some 80 us of CPU
 	// time on a busy machine: every 2 ms they took 4 % of a core.
 	lookTime = 10 * time.Millisecond
 	// idleLooks is after how many looks without scripts the watcher sleeps.
 	idleLooks = 20
-	// endingTime is how long scripts may run when the node ends.
-	endingTime = 100 * time.Millisecond
-	// stuckAfter ends a run that holds up an event loop if busy-reply-threshold is 0.
-	stuckAfter = 5 * time.Second
+	// endingTime is how long a run that has not written may last when the node shuts down. One that has
+	// written is left to finish until it is busy, but no longer than maxEndingTime.
+	endingTime    = 100 * time.Millisecond
+	maxEndingTime = 10 * time.Second
 )
 
 // Source of the texts: Redis 7.2, server.c and script.c.
@@ -43,10 +41,16 @@ func (r *Runtime) watch() {
 	}
 }
 
-// Close waits for the watcher. REQUIRES: no script runs, and none will.
-func (r *Runtime) Close() { r.running.Wait() }
+// Close ends the goroutines of r. REQUIRES: no script will begin.
+func (r *Runtime) Close() {
+	r.closed.Store(true)
+	r.running.Wait()
+	for len(r.coroutines) > 0 {
+		(<-r.coroutines).stop()
+	}
+}
 
-// End ends scripts that run, and later ones, after a short time, since the node shuts down. With
+// End ends scripts that run long (see endingTime), now and later, since the node shuts down. With
 // false they may run again.
 func (r *Runtime) End(on bool) { r.ending.Store(on) }
 
@@ -60,6 +64,9 @@ func (r *Runtime) watchRuns() {
 	last := make(map[*machine]run)
 	pause := turnTime
 	for idle := 0; idle < idleLooks; idle++ {
+		if r.closed.Load() {
+			return
+		}
 		time.Sleep(pause)
 		now := time.Now()
 		pause = min(2*pause, lookTime)
@@ -96,18 +103,17 @@ func (r *Runtime) overdue(m *machine, turn uint32, age time.Duration) (busy bool
 	if w.turn.Load() != turn {
 		return false
 	}
-	away, after := w.away.Load(), r.o.BusyAfter()
-	if !away {
+	if !w.away.Load() {
 		m.state.Pause()
+		return false
 	}
-	if r.ending.Load() && age >= endingTime {
+	after := r.o.BusyAfter()
+	isBusy := after > 0 && age >= after
+	if r.ending.Load() && age >= endingTime && (!w.wrote || isBusy || age >= maxEndingTime) {
 		m.killLocked(byNode)
 		return false
 	}
-	if !away && age >= max(after, stuckAfter) {
-		m.killLocked(stuck)
-	}
-	if away && !w.busy && after > 0 && age >= after {
+	if isBusy && !w.busy {
 		w.busy, busy = true, true
 		r.busy.Add(1)
 	}
@@ -172,32 +178,13 @@ func (m *machine) longRun() (run longRun, ok bool) {
 	return run, true
 }
 
-// willWrite is called before the first write of a run off the loop. After it SCRIPT KILL leaves the
-// run alone; before it the next check ends the run.
-func (m *machine) willWrite() {
+// setWrote says whether a run off the loop has written, or is about to. If it has been killed before,
+// its next check ends it.
+func (m *machine) setWrote(wrote bool) {
 	w := &m.watched
 	w.Lock()
 	defer w.Unlock()
-	w.wrote = true
-}
-
-// cannotPause is called in place of a pause, if a Go function stands between the script and its run. A
-// script that has changed nothing begins again off the loop. A function may have changed the locals of
-// its library, so it goes on here; the next call begins off the loop.
-func (m *machine) cannotPause() {
-	if m.offLoop {
-		return
-	}
-	m.script.slow.Store(true)
-	if m.lib == nil && !m.nested.Wrote && !m.nested.Sent {
-		m.end(forLoop)
-	}
-}
-
-// end ends the run of the calling goroutine at its next check.
-func (m *machine) end(why ending) {
-	m.ended = why
-	m.state.Kill()
+	w.wrote = wrote
 }
 
 // Busy returns the error of a command that would wait for a busy script, or nil.

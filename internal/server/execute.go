@@ -107,10 +107,8 @@ func (s *Session) execute(spec *command.Spec) {
 // has none.
 func (s *Session) runOwning(mask engine.ShardMask) {
 	c := &s.ctx
-	if !c.Owner { // a handler may have done so (Ctx.OwnHere)
-		c.Keyspace.OwnLocked(mask)
-		c.Owner = true
-	}
+	c.Keyspace.OwnLocked(mask)
+	c.Owner = true
 	// An EXEC may have replied to some of its commands already.
 	s.out.side.Buf = append(s.out.side.Buf[:0], s.out.w.Buf[s.req.replyStart:]...)
 	s.out.w.Buf = s.out.w.Buf[:s.req.replyStart]

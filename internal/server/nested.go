@@ -1,6 +1,10 @@
 package server
 
 import (
+	"bytes"
+	"math"
+	"slices"
+
 	"github.com/redwingdb/redwing/internal/clock"
 	"github.com/redwingdb/redwing/internal/command"
 	"github.com/redwingdb/redwing/internal/resp"
@@ -56,6 +60,7 @@ func (s *Session) RunNested(c *command.Ctx) error {
 		if spec.Flags&streamed != 0 {
 			s.req.wrote = true
 		}
+		n.Wrote = n.Wrote || spec.Flags&command.Write != 0
 		err = c.Call()
 	}
 	if err == command.ErrSlow {
@@ -102,47 +107,99 @@ func (s *Session) admitNested(c *command.Ctx) error {
 	return nil
 }
 
-// routeNested checks whether the keys of a command of a script are served here. The first slot
-// becomes that of the session's route, so that the lease is checked at the end. It never waits: the
-// script holds shards. REQUIRES: the shards of the keys locked or owned.
+// routeNested checks whether the keys of a command of a script are served here. It never waits, since
+// the script holds shards, and nothing that happens during a run may stop the run halfway:
+//
+//   - All commands are routed by the View by which the first was. The first slot becomes that of the
+//     session's route.
+//   - The lease is checked before the first write, and again when the run has ended (leaseOver).
+//   - A hold that was set after the run was admitted waits for the run's shards, and is passed over. That
+//     leaves the holds of slots whose keys are still staged, which must not be used.
+//   - In a half-moved slot, the declared keys were found here when the run was admitted. Any other key may
+//     be on the other node, so a script that may use one later gets TRYAGAIN for its first write.
+//
+// REQUIRES: the shards of the keys locked or owned.
 func (s *Session) routeNested(c *command.Ctx) *resp.Error {
-	n, r := c.Nested, &s.req.route
-	refs, _ := c.Spec.AppendKeys(nil, c.Args)
-	if len(refs) == 0 {
-		return nil
+	n, r, writes := c.Nested, &s.req.route, c.Spec.Flags&command.Write != 0
+	slot, hasKeys, e := nestedSlot(c)
+	if e != nil {
+		return e
 	}
-	keys := make([]KeySlot, len(refs))
-	for i, k := range refs {
-		keys[i] = KeySlot{Arg: k.Arg, Slot: slots.Of(c.Args[k.Arg])}
-	}
-	slot, writes := keys[0].Slot, c.Spec.Flags&command.Write != 0
-	for _, k := range keys {
-		if k.Slot != slot {
+	if hasKeys {
+		if !r.leased || r.slot != slot || r.open && !n.Declared {
+			if e := s.routeNestedKeys(c, slot); e != nil {
+				return e
+			}
+		}
+		if !n.HasSlot {
+			n.Slot, n.HasSlot = r.slot, true
+		}
+		if n.OneSlot && n.Slot != slot {
 			return errNestedSlots
 		}
 	}
-	if r.at == nil || r.slot != slot || r.open {
-		at := s.srv.currentView()
-		v := Route(at, c.Spec.Flags, keys, s.access(), Lease{clock.Mono(), s.srv.leaseUntil}, func(arg int) bool {
-			_, ok := c.DB.Peek(slot, c.Args[arg])
-			return ok
-		})
-		switch {
-		case v.Kind == DownUnowned, v.Kind == DownLease, s.srv.uncovered(at.view, c.Spec.Flags) != nil:
-			return errNestedDown
-		case v.Kind != Serve, s.srv.cluster.Held(slot).Parks(writes), v.Shard.OpenSlotAt(slot) != nil && s.srv.crossesDatabases(c.Spec, c.Args):
-			return errNestedElsewhere
-		}
-		if r.at == nil {
-			r.at, r.shard, r.slot = at, v.Shard, slot
-			r.leased = v.Shard.Primary == at.self && c.Spec.Flags&command.PubSub == 0
+	if r.open && writes && !n.Wrote && !n.Declared && !n.Single {
+		if r.shard.OpenSlotAt(r.slot) != nil || hasKeys && r.shard.OpenSlotAt(slot) != nil {
+			return resp.ErrTryAgain
 		}
 	}
-	if !n.HasSlot {
-		n.Slot, n.HasSlot = r.slot, true
+	if r.open && hasKeys && r.shard.OpenSlotAt(slot) != nil && s.srv.crossesDatabases(c.Spec, c.Args) {
+		return errNestedElsewhere
 	}
-	if n.OneSlot && n.Slot != slot {
-		return errNestedSlots
+	return nil
+}
+
+// nestedSlot returns the slot of the keys of a command of a script.
+func nestedSlot(c *command.Ctx) (slot slots.Slot, hasKeys bool, e *resp.Error) {
+	if key := c.Spec.SingleKey(); key != 0 {
+		return c.Slot(key), true, nil
+	}
+	refs, _ := c.Spec.AppendKeys(nil, c.Args)
+	for i, k := range refs {
+		if i == 0 {
+			slot = c.Slot(k.Arg)
+		} else if c.Slot(k.Arg) != slot {
+			return 0, false, errNestedSlots
+		}
+	}
+	return slot, len(refs) > 0, nil
+}
+
+// routeNestedKeys routes a command of a script that the admission of the run does not cover.
+func (s *Session) routeNestedKeys(c *command.Ctx, slot slots.Slot) *resp.Error {
+	r, at, lease := &s.req.route, s.req.route.at, Lease{clock.Mono(), s.srv.leaseUntil}
+	if at == nil {
+		at = s.srv.currentView()
+	}
+	if r.leased || c.Nested.Wrote {
+		lease.Now = math.MinInt64 // before the end of any lease
+	}
+	refs, _ := c.Spec.AppendKeys(nil, c.Args)
+	keys := make([]KeySlot, len(refs))
+	for i, k := range refs {
+		keys[i] = KeySlot{Arg: k.Arg, Slot: slot}
+	}
+	present := func(arg int) bool {
+		_, ok := c.DB.Peek(slot, c.Args[arg])
+		return ok
+	}
+	v := Route(at, c.Spec.Flags, keys, s.access(), lease, present)
+	if key := c.Args[keys[0].Arg]; v.Kind == Serve && v.Shard != at.view.Owner(slot) && !present(keys[0].Arg) &&
+		!slices.ContainsFunc(s.req.keys, func(declared []byte) bool { return bytes.Equal(declared, key) }) {
+		return errNestedElsewhere // the slot is imported, and ASKING vouches only for the declared keys
+	}
+	first := r.at == nil
+	switch {
+	case v.Kind == DownUnowned, v.Kind == DownLease, s.srv.uncovered(at.view, c.Spec.Flags) != nil:
+		return errNestedDown
+	case v.Kind != Serve, (first || r.slot != slot) && s.srv.cluster.Held(slot) == slots.HoldAll:
+		return errNestedElsewhere
+	}
+	if first {
+		r.at, r.shard, r.slot = at, v.Shard, slot
+	}
+	if v.Shard.Primary == at.self && c.Spec.Flags&command.PubSub == 0 {
+		r.leased, r.open = true, len(v.Shard.Open) > 0
 	}
 	return nil
 }

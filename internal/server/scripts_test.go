@@ -10,10 +10,11 @@ import (
 	"github.com/redwingdb/redwing/internal/resp"
 	"github.com/redwingdb/redwing/internal/scripting"
 	"github.com/redwingdb/redwing/internal/slots"
+	"github.com/redwingdb/redwing/internal/topology"
 )
 
 // newScriptHarness has the script commands, too.
-func newScriptHarness(t testing.TB, change func(*Options)) *harness {
+func newScriptHarness(t testing.TB, change func(*Options), more ...command.Spec) *harness {
 	var h *harness
 	var runtime *scripting.Runtime
 	table := func() *command.Table { return h.srv.o.Table }
@@ -22,9 +23,10 @@ func newScriptHarness(t testing.TB, change func(*Options)) *harness {
 			change(o)
 		}
 		runtime = scripting.New(scripting.Options{Keyspace: o.Keyspace, Table: table, Cluster: o.Cluster != nil})
+		t.Cleanup(runtime.Close)
 		o.Conditions.Busy = func(m engine.ShardMask) *resp.Error { return runtime.Busy(m) }
 		var err error
-		if o.Table, err = command.NewTable(Specs(), testCommands(), runtime.Specs()); err != nil {
+		if o.Table, err = command.NewTable(Specs(), testCommands(), runtime.Specs(), more); err != nil {
 			t.Fatal(err)
 		}
 	})
@@ -76,10 +78,8 @@ func TestScriptsInCluster(t *testing.T) {
 		{`#!lua flags=allow-cross-slot-keys\nredis.call('set','a','v') return redis.call('set','c','v')`, "0", "+OK"},
 		{`#!lua flags=no-cluster\nreturn 1`, "0", "-ERR Can not run script on cluster, 'no-cluster' flag is set."},
 	} {
-		for range 2 { // the second time it is known which shards the script needs
-			if got := c.evalReply(x.script, strings.Fields(x.keys)...); got != x.want {
-				t.Errorf("%s, %s: %s, want %s", x.script, x.keys, got, x.want)
-			}
+		if got := c.evalReply(x.script, strings.Fields(x.keys)...); got != x.want {
+			t.Errorf("%s, %s: %s, want %s", x.script, x.keys, got, x.want)
 		}
 	}
 
@@ -104,6 +104,59 @@ func TestScriptsInCluster(t *testing.T) {
 		if got := c.sent(); !strings.HasPrefix(got, ":") {
 			t.Errorf("%s after a hold: %q", keys, got)
 		}
+	}
+}
+
+// TestScriptOutlastsClusterChanges changes the cluster between two writes of a script.
+func TestScriptOutlastsClusterChanges(t *testing.T) {
+	for name, change := range map[string]func(*fakeCluster){
+		"hold":          func(cl *fakeCluster) { cl.hold.Store(int32(slots.HoldWrites)) },
+		"back-pressure": func(cl *fakeCluster) { cl.hold.Store(int32(slots.HoldThrottled)) },
+		"lease":         func(cl *fakeCluster) { cl.lease.Store(0) },
+		"view":          func(cl *fakeCluster) { cl.view.Store(splitView()) },
+	} {
+		cl := newFakeCluster(oneShardView())
+		h := newScriptHarness(t, func(o *Options) { o.Cluster = cl }, command.Spec{
+			Name: "change", Arity: 1, Shards: command.ShardsNone,
+			Run: func(c *command.Ctx) error { change(cl); c.Out.OK(); return nil },
+		})
+		cl.handedOver.Store(true) // which confirms writes without a lease
+		if got := h.client().evalReply("redis.call('incr',KEYS[1]) redis.call('change') return redis.call('incr','b')", "1", "a"); got != ":1" {
+			t.Errorf("%s: %s", name, got)
+		}
+	}
+}
+
+// TestScriptsInHalfMovedSlot checks that a script runs as a whole or not at all while the keys of its slot
+// may be on two nodes.
+func TestScriptsInHalfMovedSlot(t *testing.T) {
+	cl := newFakeCluster(splitView())
+	h := newScriptHarness(t, func(o *Options) { o.Cluster = cl })
+	c := h.client()
+	c.evalReply("redis.call('set','a','1')", "0")
+	open := func(key string, state topology.OpenState) {
+		v := splitView()
+		v.Shards[0].Open = []topology.OpenSlot{{Slot: slots.Of([]byte(key)), State: state, Peer: nodeB}}
+		cl.view.Store(v)
+	}
+	expect := func(script, key, want string) {
+		t.Helper()
+		if got := c.evalReply(script, "1", key); got != want {
+			t.Errorf("%s: %s, want %s", script, got, want)
+		}
+	}
+	tryAgain := "-" + resp.ErrTryAgain.Error()
+	open("a", topology.Migrating)
+	expect("redis.call('del',KEYS[1]) return redis.call('incr',KEYS[1])", "a", ":1")
+	expect("redis.call('incr',KEYS[1]) return redis.call('incr','{a}other')", "a", tryAgain)
+	expect("return redis.call('get','a')", "a", "$1\r\n1")
+	expect("redis.call('incr',KEYS[1]) return redis.call('incr','{c}other')", "c", ":1")
+
+	open("b", topology.Importing)
+	for script, want := range map[string]string{"return redis.call('get','b')": "$-1", "return redis.call('get','{b}other')": "-" + errNestedElsewhere.Error()} {
+		c.feed(string(encode("asking")))
+		c.sent()
+		expect(script, "b", want)
 	}
 }
 
@@ -136,6 +189,7 @@ func TestScriptConditions(t *testing.T) {
 	expect(read, "$1\r\nv")
 	few, replica = false, true
 	expect(write, readonly)
+	expect("redis.pcall('del','a') "+write, readonly) // a write that was refused opens no door
 	expect(`#!lua\nreturn 1`, readonly)
 	expect(`#!lua flags=no-writes\n`+read, "$1\r\nv")
 	stale = true
