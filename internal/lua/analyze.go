@@ -29,12 +29,17 @@ type Query struct {
 	List string
 	// Data are the names of the host's other globals that lead to neither.
 	Data []string
+	// Filled assumes that the elements which the code tests exist, as in list[1] or other. The result then
+	// holds only for lists of Analysis.MinLength or more.
+	Filled bool
 }
 
 // Analysis is what holds for all runs of a script.
 type Analysis struct {
 	// Calls are all places that may call a target.
 	Calls []CallSite
+	// MinLength is 0 without Query.Filled.
+	MinLength int
 	// Straight is set if the code has no loop and no closure, so that a run passes no place twice.
 	Straight bool
 	// Pausable is set if a run can always stop soon after State.Pause, and Call.Pause always succeeds:
@@ -106,7 +111,7 @@ type abstract struct {
 	kind abstractKind
 	// A closure has captured the register: while it was unknown (shared), or relying on its kind (pinned).
 	shared, pinned bool
-	constant       int32 // isConstant: its index
+	constant       int32 // isConstant: its index; isElement: its index in the list, 0 if unknown
 }
 
 func (v abstract) tracked() bool { return v.kind >= isList }
@@ -117,6 +122,8 @@ func (v abstract) join(o abstract) abstract {
 	switch {
 	case v.kind == o.kind && v.constant == o.constant:
 		j.kind, j.constant = v.kind, v.constant
+	case v.kind == isElement && o.kind == isElement:
+		j.kind = isElement
 	case v.tracked() || o.tracked():
 		j.kind = isMixed
 	}
@@ -307,7 +314,11 @@ func (f *flow) step(pc int) (next bool) {
 			f.set(a, isLeaf)
 		}
 	case opGetInt:
-		f.set(a, f.indexed(b))
+		v := abstract{kind: f.indexed(b)}
+		if v.kind == isElement {
+			v.constant = int32(max(d, 0))
+		}
+		f.assign(a, v)
 	case opGetIndex:
 		f.escape(c)
 		f.set(a, f.indexed(b))
@@ -336,13 +347,22 @@ func (f *flow) step(pc int) (next bool) {
 	case opJump, opLoop:
 		f.jump(pc, d)
 		return false
-	case opTest, opEqualK:
+	case opEqualK:
 		f.jump(pc, d)
+	case opTest:
+		present := f.assumePresent(r[a])
+		if !present || c != 0 {
+			f.jump(pc, d)
+		}
+		return !present || c == 0
 	case opTestSet:
-		old := r[a]
-		f.assign(a, r[b])
-		f.jump(pc, d)
-		r[a] = old
+		old, present := r[a], f.assumePresent(r[b])
+		if !present || c != 0 {
+			f.assign(a, r[b])
+			f.jump(pc, d)
+			r[a] = old
+		}
+		return !present || c == 0
 	case opEqual, opLess, opAtMost:
 		f.escape(a, b)
 		f.jump(pc, d)
@@ -399,6 +419,15 @@ func (f *flow) step(pc int) (next bool) {
 	default: // opSetGlobal, and whatever is added without a rule here
 		f.failed = true
 	}
+	return true
+}
+
+// assumePresent reports whether v counts as true by Query.Filled.
+func (f *flow) assumePresent(v abstract) bool {
+	if !f.query.Filled || v.kind != isElement || v.constant == 0 {
+		return false
+	}
+	f.result.MinLength = max(f.result.MinLength, int(v.constant))
 	return true
 }
 

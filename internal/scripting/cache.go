@@ -39,7 +39,7 @@ type cache struct {
 	found  [64]atomic.Pointer[script]
 	count  func(bytes int64) // towards maxmemory
 	budget *lua.Budget
-	prove  func(lua.Analysis, bool) proof
+	prove  func(analyzer) proof
 }
 
 // find returns the script that a client names by its hash.
@@ -84,7 +84,7 @@ func (c *cache) load(text []byte) (*script, *resp.Error) {
 	if e != nil {
 		return nil, e
 	}
-	s.proof = c.prove(code.Analyze(&query))
+	s.proof = c.prove(code.Analyze)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if old := c.mu.scripts[h]; old != nil {

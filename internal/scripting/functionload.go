@@ -116,7 +116,7 @@ func (r *Runtime) load(l *library, limit time.Duration) (e *resp.Error) {
 	m.loading, m.lib = nil, l
 	l.machine, l.slot = m, slots.Of([]byte(l.name))
 	for _, f := range l.functions {
-		f.proof = r.prove(lua.AnalyzeFunction(f.callback, &query))
+		f.proof = r.prove(func(q *lua.Query) (lua.Analysis, bool) { return lua.AnalyzeFunction(f.callback, q) })
 	}
 	slices.SortFunc(l.functions, func(a, b *function) int { return strings.Compare(a.name, b.name) })
 	return nil

@@ -115,7 +115,7 @@ func (m *machine) prepare(c *command.Ctx, s *script, keys [][]byte) {
 	m.script, m.request = s, c.Args
 	m.offLoop, m.ended = c.Owner, notEnded
 	n := &m.nested
-	n.Out.RESP3, n.DB, n.Declared, n.Single = false, c.DB.DB(), s.declared, s.single
+	n.Out.RESP3, n.DB, n.Declared, n.Single = false, c.DB.DB(), s.usesOnly(len(keys)), s.single
 	if len(keys) > 0 {
 		n.Key, n.KeySlot = keys[0], c.Slot(firstKey)
 	}

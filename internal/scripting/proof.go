@@ -1,6 +1,8 @@
 package scripting
 
 import (
+	"slices"
+
 	"github.com/redwingdb/redwing/internal/command"
 	"github.com/redwingdb/redwing/internal/engine"
 	"github.com/redwingdb/redwing/internal/lua"
@@ -14,8 +16,10 @@ import (
 
 // proof is what holds for every run of a script or function. The zero value claims nothing.
 type proof struct {
-	// declared: each command is named by a constant, and each of its keys is an element of KEYS.
+	// declared: each command is named by a constant, and each of its keys is an element of KEYS. That holds
+	// for requests with minKeys keys or more.
 	declared bool
+	minKeys  int
 	// single: a run has at most one command.
 	single bool
 	// pausable: the Lua state can stop a run anywhere by itself, so the run needs no coroutine.
@@ -25,14 +29,28 @@ type proof struct {
 // query describes the globals of a machine.
 var query = lua.Query{Library: "redis", Targets: []string{"call", "pcall"}, List: "KEYS", Data: []string{"ARGV"}}
 
+// analyzer analyzes one script or function.
+type analyzer func(*lua.Query) (lua.Analysis, bool)
+
 // prove draws the conclusions from an analysis.
-func (r *Runtime) prove(a lua.Analysis, ok bool) proof {
-	p := proof{declared: ok, single: a.Straight && len(a.Calls) <= 1, pausable: a.Pausable}
-	for _, call := range a.Calls {
-		p.declared = p.declared && locksDeclared(r.o.Table(), call)
+func (r *Runtime) prove(analyze analyzer) proof {
+	a, ok := analyze(&query)
+	if !ok {
+		return proof{}
+	}
+	undeclared := func(call lua.CallSite) bool { return !locksDeclared(r.o.Table(), call) }
+	p := proof{declared: !slices.ContainsFunc(a.Calls, undeclared), single: a.Straight && len(a.Calls) <= 1, pausable: a.Pausable}
+	if !p.declared { // it may fall back on other keys only where declared ones are missing
+		filled := query
+		filled.Filled = true
+		a, ok = analyze(&filled)
+		p.declared, p.minKeys = ok && !slices.ContainsFunc(a.Calls, undeclared), a.MinLength
 	}
 	return p
 }
+
+// usesOnly reports whether a run with n declared keys uses no others.
+func (p *proof) usesOnly(n int) bool { return p.declared && n >= p.minKeys }
 
 // locksDeclared reports whether the command of a redis.call needs no shards but those of KEYS.
 func locksDeclared(table *command.Table, call lua.CallSite) bool {
@@ -62,8 +80,8 @@ func locksDeclared(table *command.Table, call lua.CallSite) bool {
 }
 
 // shards returns the shards that a run needs, for a request with n keys.
-func (p proof) shards(c *command.Ctx, n int) (mask engine.ShardMask) {
-	if !p.declared {
+func (p *proof) shards(c *command.Ctx, n int) (mask engine.ShardMask) {
+	if !p.usesOnly(n) {
 		return c.Keyspace.AllShards()
 	}
 	for i := range n {

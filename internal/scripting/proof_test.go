@@ -15,7 +15,7 @@ func proofOf(t *testing.T, r *Runtime, text string) proof {
 	if err != nil {
 		t.Fatalf("%s: %v", text, err)
 	}
-	return r.prove(code.Analyze(&query))
+	return r.prove(code.Analyze)
 }
 
 func TestProof(t *testing.T) {
@@ -28,9 +28,11 @@ func TestProof(t *testing.T) {
 			}
 		}
 	}
-	declared := func(p proof) bool { return p.declared }
+	declared := func(p proof) bool { return p.usesOnly(2) }
 	check(true, declared,
 		"return 1",
+		"return redis.call('get', KEYS[2] or ARGV[1])",
+		"if KEYS[3] then return redis.call('get', KEYS[3]) end",
 		"local v = redis.call('get', KEYS[1]) redis.call('SET', KEYS[1], ARGV[1]) return v",
 		"local key, call = KEYS[1], redis.call for i = 1, #ARGV do call('rpush', key, ARGV[i]) end",
 		"for i = 1, #KEYS do redis.pcall('del', KEYS[i]) end",
@@ -38,7 +40,7 @@ func TestProof(t *testing.T) {
 		"return redis.call('mget', unpack(KEYS))",
 		"return redis.call('hset', KEYS[1], unpack(ARGV))",
 		"return redis.call('mset', KEYS[1], ARGV[1], KEYS[2], ARGV[2])",
-		"return redis.call('get', ARGV[1] == 'a' and KEYS[1] or KEYS[2]) and 1",
+		"return redis.call('get', ARGV[1] == 'a' and KEYS[1] or KEYS[2])",
 		"local key = KEYS[1] local function get() return redis.call('get', key) end return get()",
 		"local n = 0 local function add() n = n + redis.call('incr', KEYS[1]) end add() return n",
 		"return cjson.encode(redis.call('object', 'encoding', KEYS[1]))",
@@ -112,7 +114,8 @@ func TestProofIsSound(t *testing.T) {
 		runner.Do("flushall")
 		runner.Do("eval", text, "1", "declared", "other")
 		runner.Do("del", "declared")
-		declared, clean := proofOf(t, r, text).declared, string(runner.Do("dbsize")) == ":0\r\n"
+		p := proofOf(t, r, text)
+		declared, clean := p.usesOnly(1), string(runner.Do("dbsize")) == ":0\r\n"
 		switch {
 		case declared && !clean:
 			t.Fatalf("seed %d: %s", seed, text)
@@ -129,12 +132,14 @@ func TestProofIsSound(t *testing.T) {
 
 func randomBlock(r *rand.Rand, depth int) string {
 	pick := func(of ...string) string { return of[r.IntN(len(of))] }
-	key := func() string { return pick("a", "a", "b", "b", "t[1]", "KEYS[1]", "a or b", "a and b") }
+	key := func() string {
+		return pick("a", "a", "b", "b", "t[1]", "KEYS[1]", "a or b", "a and b", "a or ARGV[1]", "t[2] or ARGV[1]")
+	}
 	var b strings.Builder
 	for range 1 + r.IntN(3) {
 		switch n := r.IntN(9); {
 		case n < 3 && depth > 0:
-			fmt.Fprintf(&b, pick("if #ARGV == 1 then %s end ", "if #ARGV == 0 then %s end ", "for i = 1, 2 do %s end ", "do %s end ",
+			fmt.Fprintf(&b, pick("if #ARGV == 1 then %s end ", "if #ARGV == 0 then %s end ", "for i = 1, 2 do %s end ", "if a then %s end ",
 				"for _, a in ipairs(t) do %s end ", "repeat %s until true ", "while true do %s break end ",
 				"do local f0 = f f = function() local f = f0 %s end end "), randomBlock(r, depth-1))
 		case n < 5:

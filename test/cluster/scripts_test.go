@@ -63,7 +63,6 @@ func TestLongScriptsDisturbNobody(t *testing.T) {
 				t.Errorf("%v: %v", p.Addr, err)
 			}
 		}
-		run(0) // from now on it is known which data shards the script needs
 		wg.Go(func() { run(length.Milliseconds()) })
 	}
 	go func() { wg.Wait(); stop() }()
