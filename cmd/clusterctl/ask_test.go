@@ -32,7 +32,8 @@ func commandLines(t *testing.T, w *fakecluster.World) (quiet, asks map[string][]
 			"assemble":   {"--once", "--nodes", "2", "--replicas", "0", w.Node(0).Addr},
 			"top":        {"--once", "--interval", "1ms"},
 
-			"support-bundle": {"--to", filepath.Join(dir, "bundle.tar.gz")},
+			"finalize-upgrade": nil, // nothing to do
+			"support-bundle":   {"--to", filepath.Join(dir, "bundle.tar.gz")},
 
 			"backup":     {"--to", filepath.Join(dir, "new")},
 			"config":     nil,

@@ -153,6 +153,23 @@ ended. If one comes back later, it follows the others.`,
 	return g.planFlags(cmd)
 }
 
+func newFinalizeUpgrade(g *global) *cobra.Command {
+	return g.planFlags(&cobra.Command{
+		Use:   "finalize-upgrade",
+		Short: "Raise the protocol version after all nodes were upgraded",
+		Long: `Raises the protocol version of the cluster to the newest one that its nodes
+speak. Until then, upgraded nodes keep to the rules of the old version, and each
+of them can go back to the old build. Afterwards there is no way back.
+
+Every member must answer and run the new build. Clients notice nothing.`,
+		Example: `  clusterctl -a 10.0.0.1:7000 finalize-upgrade`,
+		Args:    exactly(0),
+		RunE: g.planned(func(ctx context.Context, c *clusterctl.Conns, seed string, _ []string) (*clusterctl.Plan, error) {
+			return clusterctl.PlanFinalizeUpgrade(ctx, c, seed)
+		}),
+	})
+}
+
 func newReshard(g *global) *cobra.Command {
 	var o clusterctl.ReshardOptions
 	cmd := &cobra.Command{

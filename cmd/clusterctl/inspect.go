@@ -69,7 +69,8 @@ func newCheck(g *global) *cobra.Command {
 Errors: a node does not answer, has failed, or sees another topology; slots are
 not served; a replica has no link to its primary; the topology log is short of
 voters; a shard lost its data within the last hour.
-Warnings: a primary has no replica, or a slot is half-open.
+Warnings: a primary has no replica, a slot is half-open, or an upgrade is not
+finalized.
 
 Only errors make the cluster unhealthy.
 

@@ -49,11 +49,14 @@ type Bus struct {
 	handlers     [protoEnd]atomic.Pointer[Handler]
 	callHandlers [2][256]atomic.Pointer[callHandler] // members, open
 
+	nextMismatchLog atomic.Int64 // clock.Mono before which logMismatch is silent
+
 	mu struct {
 		sync.Mutex
 		closed      bool
 		identity    Identity
 		epoch       uint64 // changes with the identity's node, cluster or generation
+		versions    versions
 		resolver    Resolver
 		peers       map[string]*peer
 		conns       map[*conn]Protocol
@@ -328,6 +331,9 @@ func (b *Bus) checkHello(id Identity, h *hello) (Reason, bool) {
 			return DropCluster, false
 		case h.generation != id.Generation:
 			return DropGeneration, false
+		case versionIn(h.flags) < b.versions().oldest:
+			b.logMismatch(h.node, versionIn(h.flags))
+			return DropVersion, false
 		case h.proto != ProtoRPC && b.handlers[h.proto].Load() == nil:
 			return DropProtocol, false
 		}
@@ -358,12 +364,9 @@ func (b *Bus) acceptHandshake(raw net.Conn) (*conn, Protocol, error) {
 		b.drop(DropMalformed)
 		return nil, 0, err
 	}
-	w := welcome{generation: id.Generation, nonce: newNonce(), cluster: id.Cluster, node: id.Node, run: id.Run}
+	w := welcome{flags: b.flags(), generation: id.Generation, nonce: newNonce(), cluster: id.Cluster, node: id.Node, run: id.Run}
 	if w.node == "" { // before SetIdentity; the other side refuses empty strings
 		w.node, w.run = "?", "?"
-	}
-	if len(b.opt.Secret) > 0 {
-		w.flags |= flagSecret
 	}
 	reason, ok := b.checkHello(id, &h)
 	if !ok {
@@ -393,7 +396,7 @@ func (b *Bus) acceptHandshake(raw net.Conn) (*conn, Protocol, error) {
 			return nil, 0, fmt.Errorf("%w: wrong secret", ErrHandshake)
 		}
 	}
-	p := Peer{Node: h.node, Run: h.run, Cluster: h.cluster, Generation: h.generation, Addr: withHost(h.addr, raw.RemoteAddr()), Remote: raw.RemoteAddr()}
+	p := Peer{Node: h.node, Run: h.run, Cluster: h.cluster, Generation: h.generation, Version: versionIn(h.flags), Addr: withHost(h.addr, raw.RemoteAddr()), Remote: raw.RemoteAddr()}
 	c := &conn{Conn: nc, bus: b, peer: p, sinceMillis: time.Now().UnixMilli()}
 	if h.proto == ProtoOpen {
 		c.run = &peerRun{run: h.run} // nodes that are not members are not remembered
@@ -412,7 +415,7 @@ func (b *Bus) dropRead(err error) {
 	var ne net.Error
 	switch {
 	case b.ctx.Err() != nil:
-	case errors.Is(err, errVersion):
+	case errors.Is(err, errHandshakeVersion):
 		b.drop(DropVersion)
 	case errors.As(err, &ne) && ne.Timeout():
 		b.drop(DropTimeout)

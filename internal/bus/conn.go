@@ -84,6 +84,9 @@ func (b *Bus) track(c *conn, epoch uint64, proto Protocol) error {
 	if epoch != b.mu.epoch && proto != ProtoOpen {
 		return ErrNoCluster
 	}
+	if err := b.mu.versions.check(c.peer.Node, c.peer.Version); err != nil && proto != ProtoOpen {
+		return err
+	}
 	b.mu.conns[c] = proto
 	return nil
 }

@@ -145,10 +145,7 @@ func (b *Bus) dialHandshake(ctx context.Context, raw net.Conn, id Identity, epoc
 		}
 		nc = t
 	}
-	h := hello{proto: proto, generation: id.Generation, nonce: newNonce(), cluster: id.Cluster, node: id.Node, run: id.Run, expect: node, addr: id.Addr}
-	if len(b.opt.Secret) > 0 {
-		h.flags |= flagSecret
-	}
+	h := hello{proto: proto, flags: b.flags(), generation: id.Generation, nonce: newNonce(), cluster: id.Cluster, node: id.Node, run: id.Run, expect: node, addr: id.Addr}
 	helloBody := h.append(nil)
 	if _, err := nc.Write(appendMessage(nil, helloBody)); err != nil {
 		return nil, err
@@ -160,6 +157,9 @@ func (b *Bus) dialHandshake(ctx context.Context, raw net.Conn, id Identity, epoc
 	w, err := parseWelcome(body)
 	if err != nil {
 		return nil, err
+	}
+	if w.refusal() == DropVersion || w.status == statusOK && proto != ProtoOpen && versionIn(w.flags) < b.versions().oldest {
+		b.logMismatch(w.node, versionIn(w.flags))
 	}
 	if w.status != statusOK {
 		return nil, &RefusedError{Node: w.node, Reason: w.refusal()}
@@ -182,7 +182,7 @@ func (b *Bus) dialHandshake(ctx context.Context, raw net.Conn, id Identity, epoc
 			return nil, err
 		}
 	}
-	p := Peer{Node: w.node, Run: w.run, Cluster: w.cluster, Generation: w.generation, Addr: raw.RemoteAddr().String(), Remote: raw.RemoteAddr()}
+	p := Peer{Node: w.node, Run: w.run, Cluster: w.cluster, Generation: w.generation, Version: versionIn(w.flags), Addr: raw.RemoteAddr().String(), Remote: raw.RemoteAddr()}
 	c := &conn{Conn: nc, bus: b, peer: p, dialed: true, sinceMillis: time.Now().UnixMilli()}
 	if proto == ProtoOpen {
 		c.run = &peerRun{run: w.run}

@@ -27,7 +27,7 @@ const (
 	maxBodyLen       = 1024
 	maxStringLen     = 255
 
-	flagSecret = 1 << 0
+	flagSecret = 1 << 0 // the other bits are a version (versionShift)
 
 	statusOK = 0 // otherwise Reason + 1
 )
@@ -168,8 +168,8 @@ func newNonce() (n [nonceLen]byte) {
 	return n
 }
 
-// errVersion is returned by readMessage if the other side uses another version.
-var errVersion = fmt.Errorf("%w: unknown version", ErrHandshake)
+// errHandshakeVersion is returned by readMessage if the other side uses another version.
+var errHandshakeVersion = fmt.Errorf("%w: unknown version", ErrHandshake)
 
 // readMessage reads one header and body, and no byte after them.
 func readMessage(r io.Reader) ([]byte, error) {
@@ -181,7 +181,7 @@ func readMessage(r io.Reader) ([]byte, error) {
 		return nil, ErrHandshake
 	}
 	if h[4] != handshakeVersion {
-		return nil, errVersion
+		return nil, errHandshakeVersion
 	}
 	n := int(binary.BigEndian.Uint16(h[5:]))
 	if n > maxBodyLen {

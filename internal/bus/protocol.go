@@ -70,6 +70,7 @@ type Peer struct {
 	Node, Run  string
 	Cluster    string
 	Generation uint64
+	Version    uint8    // the newest version of the cluster protocol that it speaks
 	Addr       string   // announced bus address; if it had no host, with the remote host
 	Remote     net.Addr // where the connection came from
 }
@@ -80,7 +81,7 @@ type Reason uint8
 // The reasons, in the order of Dropped.
 const (
 	DropMalformed  Reason = iota // not a handshake, or a malformed one
-	DropVersion                  // an unknown version of the handshake
+	DropVersion                  // an unknown version of the handshake, or a member with too old a protocol
 	DropCluster                  // another cluster, or none
 	DropGeneration               // another generation of this cluster
 	DropNode                     // meant for another node, or from this node itself
@@ -113,6 +114,8 @@ var (
 	ErrNoCluster = errors.New("bus: this node belongs to no cluster")
 	// ErrHandshake is returned when the other side sent no valid handshake.
 	ErrHandshake = errors.New("bus: malformed handshake")
+	// ErrVersion is returned when a member speaks too old a version of the cluster protocol.
+	ErrVersion = errors.New("bus: protocol version too old")
 	// ErrLost is returned by a call if its connection was lost. The outcome is unknown.
 	ErrLost = errors.New("bus: connection lost")
 	// ErrBusy is returned when a peer's queue of calls is full.

@@ -34,6 +34,8 @@ type Report struct {
 	Shards   int       `json:"shard_count"` // primaries with slots
 	Covered  int       `json:"slots_covered"`
 	Findings []Finding `json:"findings"`
+
+	upgrade upgrade
 }
 
 // Healthy reports whether no finding is an error.
@@ -128,7 +130,7 @@ func parsePairs(text string) map[string]string {
 
 // Inspect asks every member for its view and reports problems: shards that are not served, members
 // that failed or do not answer, slots without an owner, members that disagree, replicas that do not
-// follow, missing voters, half-open slots, and primaries without a replica.
+// follow, missing voters, half-open slots, primaries without a replica, and an unfinished upgrade.
 func Inspect(ctx context.Context, c *Conns, seed string) (*Report, error) {
 	st, err := c.State(ctx, seed)
 	if err != nil {
@@ -156,12 +158,17 @@ func Inspect(ctx context.Context, c *Conns, seed string) (*Report, error) {
 		missing.Subtract(&covered)
 		r.errorf("", "%d slots have no owner: %s", missing.Len(), abbreviate(missing.String()))
 	}
-	each(len(st.Nodes), func(i int) { parts[i].checkNode(ctx, c, st, &st.Nodes[i]) })
+	said := make([]protocol, len(st.Nodes))
+	each(len(st.Nodes), func(i int) { said[i] = parts[i].checkNode(ctx, c, st, &st.Nodes[i]) })
 	if err := ctx.Err(); err != nil {
 		return nil, fmt.Errorf("interrupted: %w", err)
 	}
 	for i := range parts {
 		r.Findings = append(r.Findings, parts[i].Findings...)
+	}
+	r.upgrade = newUpgrade(st, said)
+	if text := r.upgrade.pending(); text != "" {
+		r.warnf("", "%s", text)
 	}
 	for _, n := range st.Primaries() {
 		if n.Slots.Empty() {
@@ -196,17 +203,18 @@ func quorumError(info map[string]string) error {
 	return errNoQuorum
 }
 
-func (r *Report) checkNode(ctx context.Context, c *Conns, st *State, n *Node) {
+// checkNode adds the findings of one member, and returns its protocol versions if it answers.
+func (r *Report) checkNode(ctx context.Context, c *Conns, st *State, n *Node) (said protocol) {
 	ctx, cancel := overview(ctx, n)
 	defer cancel()
 	own, err := c.State(ctx, n.Addr)
 	if err != nil {
 		r.errorf(n.Addr, "does not answer%s", errorDetail(err))
-		return
+		return said
 	}
 	if own.Self != n.ID {
 		r.errorf(n.Addr, "is node %s, not %s", shortID(own.Self), n.ShortID())
-		return
+		return said
 	}
 	if n.Failed() {
 		r.errorf(n.Addr, "answers, but the cluster considers it failed (%s)", strings.Join(n.Flags, ","))
@@ -220,8 +228,9 @@ func (r *Report) checkNode(ctx context.Context, c *Conns, st *State, n *Node) {
 	info, err := c.Fields(ctx, n.Addr, "CLUSTER", "INFO")
 	if err != nil {
 		r.errorf(n.Addr, "%v", err)
-		return
+		return said
 	}
+	said = protocolIn(info)
 	// Slots without an owner and shards that are down are reported once, not for every member.
 	if served := st.Served(); info["cluster_state"] != "ok" && served.Len() == slots.Count {
 		r.errorf(n.Addr, "reports cluster_state:%s", info["cluster_state"])
@@ -232,17 +241,18 @@ func (r *Report) checkNode(ctx context.Context, c *Conns, st *State, n *Node) {
 	repl, err := c.Fields(ctx, n.Addr, "INFO", "replication", "persistence")
 	if err != nil {
 		r.errorf(n.Addr, "%v", err)
-		return
+		return said
 	}
 	if cannotLog(repl) {
 		r.errorf(n.Addr, "%v", errCannotLog)
 	}
 	if n.IsPrimary() {
-		return
+		return said
 	}
 	if repl["role"] != "slave" || repl["master_link_status"] != "up" {
 		r.errorf(n.Addr, "is not linked to its primary (role %s, link %s)", repl["role"], repl["master_link_status"])
 	}
+	return said
 }
 
 // compareViews reports where n, which has the view own, disagrees with the node that was asked.

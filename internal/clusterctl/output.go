@@ -46,6 +46,11 @@ func PrintStatus(w io.Writer, s *Status) error {
 			return err
 		}
 	}
+	if s.upgrade != "" {
+		if err := printHanging(w, "UPGRADE: ", s.upgrade); err != nil {
+			return err
+		}
+	}
 	if _, err := fmt.Fprintf(w, "cluster %s, %d of 16384 slots covered, %s, epoch %d\n\n", s.State, s.Covered, Count(s.Keys, "key"), s.Epoch); err != nil {
 		return err
 	}

@@ -26,6 +26,7 @@ type Step struct {
 	Rules    string `json:"rules,omitempty"` // of ACL SETUSER, separated by spaces
 	// Generation is that of the cluster when the plan was made.
 	Generation int64 `json:"generation,omitempty"`
+	Version    int64 `json:"protocol_version,omitempty"`
 	Keys       int64 `json:"keys,omitempty"`  // approximate number to copy
 	Bytes      int64 `json:"bytes,omitempty"` // memory that Node uses for its data
 }
@@ -35,24 +36,25 @@ type Action string
 
 // The actions of steps.
 const (
-	Meet        Action = "meet"         // Node joins the cluster of Target
-	AssignSlots Action = "assign-slots" // Node takes Slots that have no owner
-	TakeLost    Action = "take-lost"    // Node takes Slots of the dead node Target, without their keys
-	Replicate   Action = "replicate"    // Node becomes a replica of Target
-	TakeOver    Action = "take-over"    // Node, a replica of Target, becomes the primary
-	MoveSlots   Action = "move-slots"   // Node gives Slots to Target, with their keys
-	Reset       Action = "reset"        // Node leaves its cluster and deletes its data
-	ForceQuorum Action = "force-quorum" // Node becomes the only voter of the cluster
-	Forget      Action = "forget"       // Node removes Target from the cluster
-	Configure   Action = "configure"    // Node changes Settings of the whole cluster
-	SetUser     Action = "set-user"     // Node applies Rules to User on all nodes
-	DeleteUser  Action = "delete-user"  // Node deletes User on all nodes
-	Verify      Action = "verify"       // wait until all members agree and accept commands
-	Save        Action = "save"         // write the data of Node's shard (Slots) to the file Target
-	Load        Action = "load"         // load the file Node into the cluster of Target
-	Flush       Action = "flush"        // Node deletes all its keys
-	Copy        Action = "copy"         // copy the keys of the server Node to the cluster of Target, and follow its writes
-	CutOver     Action = "cut-over"     // pause the writers of Node, copy the rest, and compare both sides
+	Meet         Action = "meet"          // Node joins the cluster of Target
+	AssignSlots  Action = "assign-slots"  // Node takes Slots that have no owner
+	TakeLost     Action = "take-lost"     // Node takes Slots of the dead node Target, without their keys
+	Replicate    Action = "replicate"     // Node becomes a replica of Target
+	TakeOver     Action = "take-over"     // Node, a replica of Target, becomes the primary
+	MoveSlots    Action = "move-slots"    // Node gives Slots to Target, with their keys
+	Reset        Action = "reset"         // Node leaves its cluster and deletes its data
+	ForceQuorum  Action = "force-quorum"  // Node becomes the only voter of the cluster
+	RaiseVersion Action = "raise-version" // Node raises the protocol version of the cluster to Version
+	Forget       Action = "forget"        // Node removes Target from the cluster
+	Configure    Action = "configure"     // Node changes Settings of the whole cluster
+	SetUser      Action = "set-user"      // Node applies Rules to User on all nodes
+	DeleteUser   Action = "delete-user"   // Node deletes User on all nodes
+	Verify       Action = "verify"        // wait until all members agree and accept commands
+	Save         Action = "save"          // write the data of Node's shard (Slots) to the file Target
+	Load         Action = "load"          // load the file Node into the cluster of Target
+	Flush        Action = "flush"         // Node deletes all its keys
+	Copy         Action = "copy"          // copy the keys of the server Node to the cluster of Target, and follow its writes
+	CutOver      Action = "cut-over"      // pause the writers of Node, copy the rest, and compare both sides
 )
 
 // String describes the step in one line.
@@ -91,6 +93,8 @@ func (s Step) predicate() string {
 		return "leaves the cluster and is reset"
 	case ForceQuorum:
 		return "becomes the only voter, and the others follow it"
+	case RaiseVersion:
+		return fmt.Sprintf("raises the protocol version to %d", s.Version)
 	case Forget:
 		return "is removed from the cluster"
 	case Configure:

@@ -132,7 +132,7 @@ func TestPlansFit(t *testing.T) {
 	for _, node := range []string{"192.168.100.101:7000", "redwing-0.redwing-nodes.production.svc.cluster.local:7000"} {
 		p := &Plan{Title: "move 16384 slots from " + node + " to another node that takes them"}
 		for _, a := range []Action{
-			Meet, AssignSlots, TakeLost, Replicate, TakeOver, MoveSlots, Reset, ForceQuorum, Forget,
+			Meet, AssignSlots, TakeLost, Replicate, TakeOver, MoveSlots, Reset, ForceQuorum, RaiseVersion, Forget,
 			Configure, SetUser, DeleteUser, Verify, Save, Load, Flush, Copy, CutOver,
 		} {
 			p.Steps = append(p.Steps, Step{

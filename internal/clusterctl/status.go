@@ -63,6 +63,8 @@ type NodeStatus struct {
 	Link     orNull `json:"link"`      // of a replica: "up", "down"
 	InSync   *bool  `json:"in_sync"`   // nil if writes are never synchronous
 	Version  orNull `json:"redwing_version"`
+	// Protocol is the newest version of the cluster protocol that the node speaks.
+	Protocol *int64 `json:"protocol_version_max"`
 	Zone     orNull `json:"availability_zone"`
 }
 
@@ -77,9 +79,12 @@ type Status struct {
 	Down  orEmpty[string] `json:"down"`
 	Keys  int64           `json:"keys"` // on primaries that answer
 	Epoch uint64          `json:"epoch"`
-	Nodes []NodeStatus    `json:"nodes"`
+	// Protocol is the cluster's protocol version; nil for a server without a cluster.
+	Protocol *int64       `json:"protocol_version"`
+	Nodes    []NodeStatus `json:"nodes"`
 
-	isNew bool // the node that was asked is in no cluster yet
+	upgrade string // what remains to be done of an upgrade
+	isNew   bool   // the node that was asked is in no cluster yet
 }
 
 // ReadStatus reads the topology from the node at seed, and the figures of each member.
@@ -111,11 +116,14 @@ func ReadStatus(ctx context.Context, c *Conns, seed string) (*Status, error) {
 	if checked != nil {
 		return nil, checked
 	}
-	out.Healthy = report.Healthy()
+	out.Healthy, out.Protocol, out.upgrade = report.Healthy(), new(protocolIn(info).cluster), report.upgrade.pending()
 	c.inSync(ctx, st, seed, out.Nodes)
 	offset := map[string]*int64{} // of primaries, by id
 	for i := range out.Nodes {    // a primary comes before its replicas
 		ns := &out.Nodes[i]
+		if newest, ok := report.upgrade.speaks[ns.ID]; ok {
+			ns.Protocol = &newest
+		}
 		if ns.Role == "primary" {
 			offset[ns.ID] = ns.Offset
 			if ns.Keys != nil {

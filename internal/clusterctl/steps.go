@@ -23,6 +23,8 @@ func (s Step) apply(ctx context.Context, c *Conns) error {
 		return s.takeOver(ctx, c)
 	case ForceQuorum:
 		return s.forceQuorum(ctx, c)
+	case RaiseVersion:
+		return s.raiseVersion(ctx, c)
 	case Forget:
 		return s.forget(ctx, c)
 	case Reset:

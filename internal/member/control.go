@@ -116,6 +116,11 @@ func (c *Cluster) Recover(ctx context.Context, generation uint64) error {
 	return c.consensus.Recover(ctx, generation)
 }
 
+// RaiseVersion raises the protocol version of the cluster, if every member speaks version.
+func (c *Cluster) RaiseVersion(ctx context.Context, version topology.Version) error {
+	return c.consensus.RaiseVersion(ctx, version)
+}
+
 // Messages returns how many messages the bus has sent and received.
 func (c *Cluster) Messages() (sent, received uint64) { return c.bus.Messages() }
 

@@ -169,7 +169,7 @@ func (c *Cluster) UpdateUsers(f func(now *acl.UserSet) (*acl.UserSet, error)) (l
 		if err != nil {
 			return nil, fmt.Errorf("nothing was changed, since no majority of the cluster's voters answers: %w", err)
 		}
-		e, err := u.entry(ctx, v, f)
+		e, err := u.entry(v, f)
 		if err != nil || len(e.Changes) == 0 {
 			return nil, err
 		}
@@ -190,12 +190,10 @@ func (c *Cluster) UpdateUsers(f func(now *acl.UserSet) (*acl.UserSet, error)) (l
 }
 
 // entry returns the entry that makes of the users of v what f says.
-func (u *clusterUsers) entry(ctx context.Context, v *topology.View, f func(*acl.UserSet) (*acl.UserSet, error)) (e topology.ChangeUsers, err error) {
+func (u *clusterUsers) entry(v *topology.View, f func(*acl.UserSet) (*acl.UserSet, error)) (e topology.ChangeUsers, err error) {
 	now := u.c.data.Users.Set()
 	if v.HasUsers() {
 		now = u.build(v)
-	} else if err := u.c.consensus.KnowUsers(ctx, v); err != nil {
-		return e, fmt.Errorf("the users of this node cannot become those of the cluster yet: %w", err)
 	}
 	next, err := f(now)
 	if err != nil {

@@ -183,6 +183,8 @@ var names = map[string]name{
 	"redwing_quorum":                  {"redwing_quorum", gauge, "1: a majority of the voters answers this node"},
 	"redwing_voters":                  {"redwing_voters", gauge, "Voters of the topology log"},
 	"redwing_voters_wanted":           {"redwing_voters_wanted", gauge, "Voters that a cluster of this size has"},
+	"redwing_protocol_version":        {"redwing_protocol_version", gauge, "Protocol version of the cluster"},
+	"redwing_protocol_version_max":    {"redwing_protocol_version_max", gauge, "Newest protocol version that this node speaks"},
 	"redwing_view_index":              {"redwing_topology_index", gauge, "Newest entry of the topology log that this node has applied"},
 	"redwing_shard_term":              {"redwing_shard_term", gauge, "Number of the current primary of this node's shard"},
 }

@@ -1,7 +1,13 @@
 package topology
 
 import (
+	"bufio"
 	"bytes"
+	"compress/gzip"
+	"fmt"
+	"hash/crc32"
+	"os"
+	"strings"
 	"testing"
 )
 
@@ -69,4 +75,46 @@ func TestStatedVersionsLeaveNoTraceInVersion1(t *testing.T) {
 	if silent, stated := view(Versions{}), view(Versions{2, 3}); !bytes.Equal(silent, stated) {
 		t.Errorf("%s\n%s", silent, stated)
 	}
+}
+
+// TestVersion1IsFrozen replays logs that a build of Version1 (commit c52bcd4) has applied, and expects
+// the outcomes of that build. The entries are from the stream of TestApplyModel. A line is an index,
+// its outcomeDigest and the entry. Never record the file again: if the test fails, a rule of Apply or a
+// field of the View needs View.AtLeast.
+func TestVersion1IsFrozen(t *testing.T) {
+	f, err := os.Open("testdata/version1.log.gz")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	text, err := gzip.NewReader(f)
+	if err != nil {
+		t.Fatal(err)
+	}
+	v := NewView()
+	lines := bufio.NewScanner(text)
+	for lines.Scan() {
+		words := strings.SplitN(lines.Text(), " ", 3)
+		if words[0] == "1" {
+			v = NewView()
+		}
+		e, err := DecodeEntry([]byte(words[2]))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if v, err = Apply(v, v.Index+1, e); outcomeDigest(v, err) != words[1] {
+			t.Fatalf("%s\ngives %s (%v), not %s:\n%s", words[2], outcomeDigest(v, err), err, words[1], EncodeView(v))
+		}
+	}
+	if err := lines.Err(); err != nil || !v.Formed() {
+		t.Fatalf("the log ends early: %v", err)
+	}
+}
+
+// outcomeDigest stands for everything that nodes must agree on after an entry. Events are left out,
+// since nothing is decided by them.
+func outcomeDigest(v *View, err error) string {
+	c := *v
+	c.Events, c.EventCounts = nil, EventCounts{}
+	return fmt.Sprintf("%08x%s", crc32.ChecksumIEEE(EncodeView(&c)), ErrorCode(err))
 }

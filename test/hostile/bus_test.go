@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redwingdb/redwing/internal/topology"
 	"github.com/redwingdb/redwing/test/realnode"
 )
 
@@ -81,7 +82,7 @@ func TestBusGarbage(t *testing.T) {
 		t.Fatalf("cluster id %q, %v", cluster, err)
 	}
 	self := p.dial().do("CLUSTER", "MYID")[1:]
-	good := hello{version: 1, proto: 1, generation: 1, cluster: cluster, node: strings.Repeat("a", 40), run: "0123456789abcdef", expect: self, adr: "127.0.0.1:1"}
+	good := hello{version: 1, proto: 1, flags: byte(topology.MaxVersion) << 1, generation: 1, cluster: cluster, node: strings.Repeat("a", 40), run: "0123456789abcdef", expect: self, adr: "127.0.0.1:1"}
 	with := func(change func(*hello)) []byte {
 		h := good
 		change(&h)
@@ -106,7 +107,8 @@ func TestBusGarbage(t *testing.T) {
 		{"version", with(func(h *hello) { h.version = 9 })},
 		{"protocol", with(func(h *hello) { h.proto = 99 })},
 		{"protocol", with(func(h *hello) { h.proto = 0 })},
-		{"auth", with(func(h *hello) { h.flags = 1 })},
+		{"auth", with(func(h *hello) { h.flags |= 1 })},
+		{"version", with(func(h *hello) { h.flags = 0 })}, // protocol version 1
 		{"cluster", with(func(h *hello) { h.cluster = strings.Repeat("f", 40) })},
 		{"cluster", with(func(h *hello) { h.cluster = "" })},
 		{"generation", with(func(h *hello) { h.generation = 7 })},

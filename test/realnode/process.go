@@ -132,6 +132,9 @@ func (p *Process) Start() {
 	}()
 }
 
+// SetProgram replaces the program for the next Start.
+func (p *Process) SetProgram(path string) { p.program = path }
+
 // Await waits until the process answers, and fails the test if it ends first.
 func (p *Process) Await() {
 	p.T.Helper()

@@ -56,6 +56,8 @@ type Control interface {
 	// Recover makes this node the only voter of its cluster, which must be in this generation
 	// and have lost most of its voters.
 	Recover(ctx context.Context, generation uint64) error
+	// RaiseVersion raises the protocol version of the cluster for good, if every member speaks version.
+	RaiseVersion(ctx context.Context, version topology.Version) error
 	// ForgottenReplica reports whether this node was a replica when it was forgotten.
 	ForgottenReplica() bool
 	Failover(ctx context.Context, mode FailoverMode) error

@@ -85,6 +85,9 @@ func (f *fakeControl) Reset(_ context.Context, hard bool) error { return f.note(
 func (f *fakeControl) Recover(_ context.Context, generation uint64) error {
 	return f.note("recover %d", generation)
 }
+func (f *fakeControl) RaiseVersion(_ context.Context, version topology.Version) error {
+	return f.note("raise version %d", version)
+}
 func (f *fakeControl) ForgottenReplica() bool { return false }
 func (f *fakeControl) Failover(_ context.Context, m FailoverMode) error {
 	return f.note("failover %d", m)

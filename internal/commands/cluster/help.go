@@ -57,6 +57,8 @@ func help(c *command.Ctx) error {
 		"    <id> <ip:port@bus-port[,hostname]> <flags> <master> <pings> <pongs> <epoch> <link> <slot> ...",
 		"REPLICATE (<node-id>|NO ONE)",
 		"    Configure current node as replica to <node-id>, or a replica as an empty primary.",
+		"RAISE-VERSION <version>",
+		"    Raise the protocol version of the cluster, for good. Every node must speak it.",
 		"RECOVER FORCE-QUORUM <generation>",
 		"    Recover a cluster that has lost most of its voters for good: this node is the first new one.",
 		"RESET [HARD|SOFT]",

@@ -49,6 +49,8 @@ func (d *Deps) info(c *command.Ctx) error {
 	field("total_cluster_links_buffer_limit_exceeded", 0)
 	field("redwing_cluster_id", s.view.ClusterID)
 	field("redwing_cluster_generation", s.view.Generation)
+	field("redwing_protocol_version", s.view.Version())
+	field("redwing_protocol_version_max", topology.MaxVersion)
 	field("redwing_view_index", s.view.Index)
 	field("redwing_shard_term", s.shard().Term)
 	field("redwing_voters", len(s.view.Voters()))

@@ -140,6 +140,18 @@ func (d *Deps) recover(c *command.Ctx) error {
 	return nil
 }
 
+// raiseVersion is CLUSTER RAISE-VERSION version.
+func (d *Deps) raiseVersion(c *command.Ctx) error {
+	version, ok := command.ParseInt(c.Args[2])
+	if !ok {
+		return resp.ErrNotInteger
+	}
+	if version < int64(topology.MinVersion) || version > int64(topology.MaxVersion) {
+		return resp.QuoteError("ERR This node speaks the protocol versions ", topology.Spoken().String())
+	}
+	return d.change(c, func(ctx context.Context) error { return d.Control.RaiseVersion(ctx, topology.Version(version)) })
+}
+
 func (d *Deps) forget(c *command.Ctx) error {
 	s := d.localView()
 	id := topology.NodeID(c.Args[2])

@@ -30,6 +30,7 @@ func TestTableAgainstRedis(t *testing.T) {
 		"cluster|migrateslots command":         "absent present",
 		"cluster|myshardid command":            "absent present",      // Redis 7.2
 		"cluster|replicate arity":              "3 -3",                // Valkey 9
+		"cluster|raise-version command":        "absent present",      // of Redwing
 		"cluster|recover command":              "absent present",      // of Redwing
 		"cluster|shards flags":                 "stale loading stale", // Redis 8
 		"cluster|nodes flags":                  "stale loading stale", // Valkey 9

@@ -54,6 +54,7 @@ type Options struct {
 	Logger *zap.Logger
 
 	// For tests.
+	speaks          topology.Versions
 	openStores      func(dir string, l *zap.Logger) (stores, error)
 	voterDeadAfter  time.Duration
 	reopenAfter     time.Duration
@@ -83,6 +84,9 @@ func (o *Options) setDefaults() error {
 	}
 	if o.Logger == nil {
 		o.Logger = zap.NewNop()
+	}
+	if o.speaks.Max == 0 {
+		o.speaks = topology.Spoken()
 	}
 	if o.openStores == nil {
 		o.openStores = openWAL
@@ -175,7 +179,10 @@ func Open(o Options) (*Consensus, error) {
 
 // open is Open. REQUIRES: the lock of the directory.
 func open(o Options) (*Consensus, error) {
-	s, err := loadState(o.Dir, o.Logger.Named("consensus"))
+	if err := checkFirstUpgrade(&o); err != nil {
+		return nil, err
+	}
+	s, err := loadState(o.Dir, o.speaks, o.Logger.Named("consensus"))
 	if err != nil {
 		return nil, err
 	}
@@ -193,7 +200,7 @@ func open(o Options) (*Consensus, error) {
 		}
 	}
 	if s.Phase == phaseForming { // it never became a cluster, so no other node knows of it
-		s.Cluster, s.Generation, s.Phase, s.Member = "", 0, phaseNone, false
+		s.Cluster, s.Generation, s.Phase, s.Member, s.Version = "", 0, phaseNone, false, topology.MinVersion
 		if err := s.save(o.Dir); err != nil {
 			return nil, err
 		}
@@ -242,6 +249,7 @@ func open(o Options) (*Consensus, error) {
 	c.wg.Go(c.keepStreams)
 	c.wg.Go(c.renewReturned)
 	c.wg.Go(c.announce)
+	c.wg.Go(c.followVersion)
 	if s.Phase == phaseJoining {
 		c.wg.Go(c.resumeJoin)
 	}
@@ -325,6 +333,7 @@ func (c *Consensus) setState(s state) error {
 // setIdentity tells the bus the identity of this node.
 func (c *Consensus) setIdentity(s *state) {
 	n := c.opt.Node()
+	c.bus.SetVersions(uint8(max(s.Version, c.opt.speaks.Min)), uint8(c.opt.speaks.Max))
 	c.bus.SetIdentity(bus.Identity{
 		Node: string(s.Node), Run: string(c.opt.Run), Cluster: s.Cluster, Generation: s.Generation, Addr: n.Addr.Bus(),
 	})
@@ -341,7 +350,10 @@ func (c *Consensus) self(s *state) topology.Node {
 func (c *Consensus) localView(s *state) *topology.View {
 	n := c.self(s)
 	v := topology.NewView()
-	v.RaisedTo, v.Nodes = topology.MaxVersion, []topology.Node{n}
+	v.RaisedTo, v.Nodes = c.opt.speaks.Max, []topology.Node{n}
+	if s.Cluster != "" { // a member that has lost its View
+		v.RaisedTo = s.Version
+	}
 	v.Shards = []topology.Shard{{
 		ID: n.Shard, Primary: n.ID, PrimaryRun: n.Run, InSync: []topology.Member{{Node: n.ID, Run: n.Run}},
 	}}

@@ -744,7 +744,7 @@ func TestPushLatency(t *testing.T) {
 func TestStateFile(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	load := func() (state, error) { return loadState(dir, zap.NewNop()) }
+	load := func() (state, error) { return loadState(dir, topology.Spoken(), zap.NewNop()) }
 	s, err := load()
 	if err != nil {
 		t.Fatal(err)

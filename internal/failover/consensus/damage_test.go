@@ -22,7 +22,7 @@ import (
 // storedFiles returns what a node reads from its cluster directory when it starts, as a text. The
 // error is errNoStore if it would come back as a new voter.
 func storedFiles(dir string) (text string, err error) {
-	s, err := loadState(dir, zap.NewNop())
+	s, err := loadState(dir, topology.Spoken(), zap.NewNop())
 	if err != nil {
 		return "", err
 	}
@@ -69,7 +69,7 @@ func openSmall(dir string, l *zap.Logger) (stores, error) { return openSegments(
 // makeStores fills dir as a voter does: a snapshot in the middle of the log, and several segments.
 func makeStores(t *testing.T, dir string) {
 	t.Helper()
-	s, err := loadState(dir, zap.NewNop())
+	s, err := loadState(dir, topology.Spoken(), zap.NewNop())
 	if err != nil {
 		t.Fatal(err)
 	}

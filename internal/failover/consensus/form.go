@@ -16,6 +16,9 @@ import (
 	"github.com/redwingdb/redwing/internal/topology"
 )
 
+// NewLinkKey returns a random topology.View.LinkKey.
+func NewLinkKey() string { return randomHex(64) }
+
 // Form makes this node a cluster of one that owns the given slots. It returns when that is
 // in the log. If the node already belongs to a cluster, it returns topology.ErrFormed.
 func (c *Consensus) Form(ctx context.Context, owned slots.Set) error {
@@ -43,7 +46,7 @@ func (c *Consensus) formLocked(ctx context.Context, owned slots.Set) error {
 		return ErrJoining
 	}
 	before := s
-	s.Cluster, s.Generation, s.Phase, s.Member = randomHex(40), 1, phaseForming, true
+	s.Cluster, s.Generation, s.Phase, s.Member, s.Version = randomHex(40), 1, phaseForming, true, c.opt.speaks.Max
 	if err := c.setState(s); err != nil {
 		return err
 	}
@@ -86,7 +89,7 @@ func (c *Consensus) bootstrap(ctx context.Context, s *state, owned slots.Set) er
 		ClusterID: s.Cluster, Generation: s.Generation, Node: n, Shard: s.Shard, Slots: owned,
 		Config:      topology.ClusterConfig{NodeTimeoutMillis: int(c.opt.NodeTimeout / time.Millisecond)},
 		HighestTerm: term, HighestEpoch: epoch, Users: c.opt.Users(), LinkKey: NewLinkKey(),
-		Version: topology.MaxVersion,
+		Version: s.Version,
 	}
 	data := topology.EncodeEntry(e)
 	if len(data) > topology.MaxEntryBytes {
@@ -227,7 +230,7 @@ func (c *Consensus) unannounced(v *topology.View) *topology.UpdateNode {
 	}
 	return &topology.UpdateNode{
 		Header: topology.Header{Request: randomHex(32), AtMillis: clock.WallMillis()},
-		Node:   me.ID, Incarnation: me.Incarnation, Run: me.Run, Speaks: topology.Spoken(),
+		Node:   me.ID, Incarnation: me.Incarnation, Run: me.Run, Speaks: c.opt.speaks,
 		Addr: me.Addr, Hostname: me.Hostname, Zone: me.Zone, Priority: me.Priority, Databases: me.Databases,
 	}
 }

@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -48,6 +49,9 @@ func (c *Consensus) join(ctx context.Context, addr string, unformed bool) error 
 		return fmt.Errorf("node %s: %w", s.Node, topology.ErrMember)
 	case info.Busy:
 		return ErrJoining
+	}
+	if err := c.checkVersion(&info); err != nil {
+		return err
 	}
 	if err := c.beginJoin(ctx, &s, addr, info); err != nil {
 		return err
@@ -101,7 +105,7 @@ func (c *Consensus) beginJoin(ctx context.Context, s *state, addr string, info i
 	term, epoch, keys := c.opt.Highest()
 	e := topology.JoinNode{
 		Header: topology.Header{Request: randomHex(32), AtMillis: clock.WallMillis()},
-		Node:   c.self(s), Shard: s.Shard, Slots: owned, Keys: keys, Speaks: topology.Spoken(),
+		Node:   c.self(s), Shard: s.Shard, Slots: owned, Keys: keys, Speaks: c.opt.speaks,
 		HighestTerm: max(term, v.TermCounter), HighestEpoch: max(epoch, v.EpochCounter),
 	}
 	s.Phase = phaseJoining
@@ -176,6 +180,7 @@ func (c *Consensus) joined(s *state, v *topology.View) error {
 		next.dissolve(s.Cluster)
 	}
 	next.Cluster, next.Generation, next.Phase, next.Member, next.Join = v.ClusterID, v.Generation, phaseNone, false, nil
+	next.Version = v.Version()
 	if err := saveView(c.opt.Dir, v); err != nil {
 		c.log.Warn("view not saved", zap.Error(err))
 	}
@@ -262,7 +267,7 @@ func (c *Consensus) onJoin(from bus.Peer, q joinCall) (r proposeReply, err error
 		r.refuse(fmt.Errorf("cluster %s is of generation %d: %w", q.Cluster, s.Generation, topology.ErrForeign))
 		return r, nil
 	}
-	if err := checkDatabases(c.View(), &join.Node); err != nil {
+	if err := cmp.Or(checkDatabases(c.View(), &join.Node), c.checkJoiner(ctx, from)); err != nil {
 		r.refuse(err)
 		return r, nil
 	}

@@ -34,6 +34,7 @@ func (c *Consensus) onInfo(_ bus.Peer, q infoCall) (infoReply, error) {
 	r := infoReply{
 		infoCall: infoCall{s.Node, s.Incarnation}, Run: c.opt.Run, Removed: q.removedFrom(v),
 		Cluster: s.Cluster, Generation: s.Generation, Members: len(v.Nodes), Busy: s.Phase != phaseNone, Users: true,
+		Speaks: c.opt.speaks, Version: max(s.Version, v.Version()),
 	}
 	for i := range v.Nodes {
 		if len(r.Addrs) < maxJoinAddrs {
@@ -99,6 +100,9 @@ func (c *Consensus) meetOnce(ctx context.Context, addr string) (done bool, err e
 	s := c.stateCopy()
 	if info.Node == s.Node {
 		return true, nil
+	}
+	if err := info.checkSupported(); err != nil {
+		return true, err
 	}
 	if info.Cluster != "" && info.Cluster == s.Cluster {
 		// A node that was away when it was removed still believes that it is a member.

@@ -45,9 +45,11 @@ const (
 
 // state is what a node stores of itself. It is small, and always written as a whole.
 type state struct {
-	Version     int             `json:"version"`
-	Node        topology.NodeID `json:"node"`
-	Incarnation uint64          `json:"incarnation"`
+	// Version is the protocol version of Cluster, and so of the files in this folder. A build that does
+	// not speak it refuses the folder.
+	Version     topology.Version `json:"version"`
+	Node        topology.NodeID  `json:"node"`
+	Incarnation uint64           `json:"incarnation"`
 	// Shard is the id of the shard the node forms or joins with.
 	Shard      topology.ShardID `json:"shard"`
 	Cluster    string           `json:"cluster,omitempty"`
@@ -80,8 +82,6 @@ type pendingJoin struct {
 	Entry      json.RawMessage `json:"entry"` // the JoinNode entry; if it is sent twice, it is applied once
 }
 
-const stateVersion = 1
-
 func randomHex(digits int) string {
 	b := make([]byte, digits/2)
 	rand.Read(b) // never fails since Go 1.24
@@ -92,21 +92,21 @@ func randomHex(digits int) string {
 func NewRunID() topology.RunID { return topology.RunID(randomHex(16)) }
 
 func freshState() state {
-	return state{Version: stateVersion, Node: topology.NodeID(randomHex(40)), Incarnation: 1, Shard: topology.ShardID(randomHex(40))}
+	return state{Version: topology.MinVersion, Node: topology.NodeID(randomHex(40)), Incarnation: 1, Shard: topology.ShardID(randomHex(40))}
 }
 
 // loadState reads the state file, or its copy if that is damaged. Without both it creates them with a
 // new identity.
-func loadState(dir string, log *zap.Logger) (state, error) {
+func loadState(dir string, speaks topology.Versions, log *zap.Logger) (state, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return state{}, err
 	}
-	s, err := readState(filepath.Join(dir, stateFile))
+	s, err := readState(filepath.Join(dir, stateFile), speaks)
 	missing := errors.Is(err, fs.ErrNotExist)
 	if err != nil && !missing && !errors.Is(err, disk.ErrDamaged) {
 		return state{}, err
 	}
-	other, errCopy := readState(filepath.Join(dir, stateCopy))
+	other, errCopy := readState(filepath.Join(dir, stateCopy), speaks)
 	switch {
 	case err == nil && errCopy == nil && reflect.DeepEqual(s, other):
 		return s, nil
@@ -124,7 +124,7 @@ func loadState(dir string, log *zap.Logger) (state, error) {
 	return s, s.save(dir)
 }
 
-func readState(path string) (s state, err error) {
+func readState(path string, speaks topology.Versions) (s state, err error) {
 	data, err := os.ReadFile(path)
 	if err != nil {
 		return s, err
@@ -133,8 +133,8 @@ func readState(path string) (s state, err error) {
 		return s, fmt.Errorf("%s: %w", path, err)
 	}
 	switch {
-	case s.Version != stateVersion:
-		return s, fmt.Errorf("%s: version %d is not known", path, s.Version)
+	case !speaks.Has(s.Version):
+		return s, fmt.Errorf("%s: the cluster has protocol version %d, and this build speaks %s: %w", path, s.Version, speaks, topology.ErrVersion)
 	case !s.Node.Valid() || !s.Shard.Valid() || s.Incarnation == 0:
 		return s, fmt.Errorf("%s: malformed identity: %w", path, disk.ErrDamaged)
 	case s.Phase == phaseJoining && s.Join == nil:

@@ -112,7 +112,10 @@ type infoReply struct {
 	Members    int            `json:"members"`
 	Busy       bool           `json:"busy,omitempty"` // it is joining a cluster
 	Addrs      []string       `json:"addrs,omitempty"`
-	Users      bool           `json:"users,omitempty"` // its version knows topology.ChangeUsers
+	Users      bool           `json:"users,omitempty"` // set by every build from protocol version 1 on
+	// Speaks is the range of protocol versions of the node, and Version that of its cluster.
+	Speaks  topology.Versions `json:"speaks,omitzero"`
+	Version topology.Version  `json:"version,omitempty"`
 	// Seen is where voters were when they last spoke to this node.
 	Seen map[topology.NodeID]string `json:"seen,omitempty"`
 }
