@@ -3,7 +3,7 @@ package arena
 const (
 	// minIdlePages is the length of the shortest free run that is returned to the system.
 	minIdlePages = 4
-	// adviseBytes is the length of one madvise call.
+	// adviseBytes is the length of one madvise call: a multiple of every kernel's page size.
 	adviseBytes = 2 << 20
 )
 

@@ -3,6 +3,7 @@
 package arena
 
 import (
+	"os"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -15,6 +16,10 @@ type memory struct {
 	data   []byte
 	pageTo []uint32
 	meta   []byte
+
+	// The page of the kernel, in bytes, and its system call. Tests replace both.
+	systemPage int64
+	madvise    func(b []byte, advice int) error
 }
 
 func (m *memory) reserve(limit int64) error {
@@ -33,6 +38,7 @@ func (m *memory) reserve(limit int64) error {
 	// the advice, which does no harm.
 	_ = unix.Madvise(data, unix.MADV_NOHUGEPAGE)
 	m.data, m.meta = data, meta
+	m.systemPage, m.madvise = int64(os.Getpagesize()), unix.Madvise
 	m.base = unsafe.Pointer(unsafe.SliceData(data))
 	m.pageTo = unsafe.Slice((*uint32)(unsafe.Pointer(unsafe.SliceData(meta))), limit>>pageShift)
 	return nil
@@ -74,13 +80,26 @@ func (m *memory) extend(top, pages, limit uint32) (uint32, bool) {
 // boundary reports whether the memory of page is not contiguous with the page before.
 func (m *memory) boundary(uint32) bool { return false }
 
+// systemPages returns the pages of the kernel that lie entirely within a range of the arena's pages.
+// The arena's page is always 4 KiB, but arm64 kernels may have 16 or 64 KiB. madvise refuses an
+// unaligned start and rounds the length up, so MADV_DONTNEED would zero live blocks after a free run.
+// The partial pages at both ends stay resident.
+func (m *memory) systemPages(start, pages uint32) []byte {
+	from := (int64(start)<<pageShift + m.systemPage - 1) &^ (m.systemPage - 1)
+	to := int64(start+pages) << pageShift &^ (m.systemPage - 1)
+	if from >= to {
+		return nil
+	}
+	return m.data[from:to]
+}
+
 // populate makes pages resident before they are written. One call for many pages costs a
 // fraction of the page faults.
 func (m *memory) populate(start, pages uint32) {
-	b := m.data[int64(start)<<pageShift : int64(start+pages)<<pageShift]
+	b := m.systemPages(start, pages)
 	for len(b) > 0 {
 		n := min(len(b), adviseBytes)
-		if unix.Madvise(b[:n], unix.MADV_POPULATE_WRITE) != nil {
+		if m.madvise(b[:n], unix.MADV_POPULATE_WRITE) != nil {
 			return // a kernel before 5.14: each write makes its page resident
 		}
 		b = b[n:]
@@ -96,18 +115,18 @@ func (m *memory) hugeFrom(page uint32) uint32 {
 // populateHuge is populate for aheadPages pages from hugeFrom. The system uses a huge page if it has one.
 // Only this one: later it must not join the pages of a sparse slab.
 func (m *memory) populateHuge(start, pages uint32) {
-	b := m.data[int64(start)<<pageShift : int64(start+pages)<<pageShift]
-	_ = unix.Madvise(b, unix.MADV_HUGEPAGE) // refused by a kernel without them
+	b := m.systemPages(start, pages)
+	_ = m.madvise(b, unix.MADV_HUGEPAGE) // refused by a kernel without them
 	m.populate(start, pages)
-	_ = unix.Madvise(b, unix.MADV_NOHUGEPAGE)
+	_ = m.madvise(b, unix.MADV_NOHUGEPAGE)
 }
 
 func (m *memory) advise(start, pages uint32) {
-	b := m.data[int64(start)<<pageShift : int64(start+pages)<<pageShift]
+	b := m.systemPages(start, pages)
 	for len(b) > 0 {
 		n := min(len(b), adviseBytes)
 		// A refusal leaves the pages resident, as they were.
-		_ = unix.Madvise(b[:n], unix.MADV_DONTNEED)
+		_ = m.madvise(b[:n], unix.MADV_DONTNEED)
 		b = b[n:]
 	}
 }
