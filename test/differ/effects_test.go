@@ -1,6 +1,7 @@
 package differ
 
 import (
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -29,20 +30,9 @@ func TestEffects(t *testing.T) {
 	}
 	for _, name := range g.Names() {
 		for seed := range uint64(perType) {
-			seq := g.Sequence(name, seed, sequenceLength)
-			f := e.run(seq)
-			if f == nil {
-				continue
+			if !e.replays(name, seed, g.Sequence(name, seed, sequenceLength)) {
+				break
 			}
-			seq = shrink(seq, func(s [][]string) bool {
-				again := e.run(s)
-				return again != nil && again.kind == f.kind
-			})
-			if again := e.run(seq); again != nil {
-				f = again
-			}
-			t.Errorf("SEED=%d TYPE=%s: %s\nshrunk to\n%s", seed, name, f.text, clip(script(seq)))
-			break
 		}
 	}
 	if t.Failed() {
@@ -58,6 +48,49 @@ func TestEffects(t *testing.T) {
 		}
 	}
 }
+
+// TestStreamEffects is TestEffects for one busy stream, with the options that redis-server 7.0 does not
+// have. The nodes of the two engines have different sizes, as they may after a restart, so an effect must
+// not depend on where a node ends.
+func TestStreamEffects(t *testing.T) {
+	e := newEffects(t)
+	sequences := uint64(10 * effectSequences)
+	if testing.Short() {
+		sequences = 10 * effectSequencesShort
+	}
+	for seed := range sequences {
+		for i, s := range []session{e.from, e.to} {
+			limits := engine.DefaultLimits()
+			limits.StreamNodeEntries = []int{1, 2, 3, 5, 100}[seed/uint64(1+4*i)%5]
+			s.Keyspace.SetLimits(limits)
+		}
+		if !e.replays("busy stream", seed, generate.BusyStream(seed, sequenceLength)) {
+			break
+		}
+	}
+}
+
+// replays reports whether the effects of seq give the same data. If not, it fails the test with the
+// shortest such sequence.
+func (e *effects) replays(name string, seed uint64, seq [][]string) bool {
+	f := e.run(seq)
+	if f == nil {
+		return true
+	}
+	seq = shrink(seq, func(s [][]string) bool {
+		again := e.run(s)
+		return again != nil && again.kind == f.kind
+	})
+	if again := e.run(seq); again != nil {
+		f = again
+	}
+	e.t.Errorf("SEED=%d TYPE=%s: %s\nshrunk to\n%s", seed, name, f.text, clip(script(seq)))
+	return false
+}
+
+// localToCopy matches the fields of XINFO STREAM FULL that may differ between copies: the shape of the
+// tree, and when a consumer was last heard of.
+var localToCopy = regexp.MustCompile(`(radix-tree-keys|radix-tree-nodes|seen-time|active-time)\r\n:-?\d+`)
 
 // rareWrites are commands that random sequences leave out or draw too rarely.
 var rareWrites = [][]string{
@@ -123,7 +156,7 @@ func (e *effects) run(seq [][]string) *failure {
 	for _, words := range requests {
 		a, b := e.from.do(words...), e.to.do(words...)
 		if words[0] == "xinfo" {
-			a, b = canonOf(words, a), canonOf(words, b)
+			a, b = localToCopy.ReplaceAllString(a, "$1"), localToCopy.ReplaceAllString(b, "$1")
 		}
 		if a != b {
 			return &failure{words[0], strings.Join(words, " ") + "\n  first: " + clip(a) + "\nreplica: " + clip(b)}

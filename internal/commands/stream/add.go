@@ -97,7 +97,7 @@ func trimAdded(c *command.Ctx, x *engine.Stream, o *addOptions, id []byte) error
 	case o.trim.References == stream.OnlyAcknowledged:
 		stageAdded(c, o, id)
 		if taken > 0 {
-			stageTrim(c, o, bound)
+			stageAcked(c, edge)
 		}
 	case bound != nil || o.auto || o.id.anySeq || o.refsArg != 0:
 		stage(c, o, id, bound)
@@ -142,7 +142,7 @@ func exactBound(dst []byte, s stream.Stream, o *addOptions, edge stream.ID) []by
 	if o.trim.MaxLen >= 0 {
 		return appendInt(dst, int64(s.Len()))
 	}
-	if o.trim.References != stream.OnlyAcknowledged && s.Len() > 0 {
+	if s.Len() > 0 {
 		edge = s.First
 	}
 	return edge.Append(dst)
@@ -162,18 +162,19 @@ func stageAdded(c *command.Ctx, o *addOptions, id []byte) {
 	c.Effect(c.Slot(1), args...)
 }
 
-// stageTrim propagates the trim of entries that no group needs (ACKED) as a request of its
-// own. A server without that option skips it, and so keeps too many entries rather than too
-// few. bound is that of an exact trim, nil: the request's.
-func stageTrim(c *command.Ctx, o *addOptions, bound []byte) {
-	word := wordMinID
-	if o.trim.MaxLen >= 0 {
-		word = wordMaxLen
+// stageAcked propagates a trim with ACKED that has deleted entries up to last, as a request of its
+// own. A server without that option skips it, and so keeps too many entries rather than too few.
+//
+// The bound is always an id. A length would not do: such a trim leaves gaps, and how far it gets
+// depends on the nodes of the stream, which differ between copies. XDEL would not do either, since it
+// raises max-deleted-entry-id and a trim does not.
+func stageAcked(c *command.Ctx, last stream.ID) {
+	var text [stream.IDText]byte
+	if next, ok := last.Next(); ok {
+		c.Effect(c.Slot(1), wordXTrim, c.Args[1], wordMinID, wordExact, next.Append(text[:0]), wordAcked)
+	} else {
+		c.Effect(c.Slot(1), wordXTrim, c.Args[1], wordMaxLen, wordExact, wordZero, wordAcked)
 	}
-	if bound == nil {
-		bound = c.Args[o.trimArg]
-	}
-	c.Effect(c.Slot(1), wordXTrim, c.Args[1], word, wordExact, slices.Clone(bound), wordAcked)
 }
 
 // stage propagates the request with id as its id and an exact trim to bound, where these
@@ -274,7 +275,7 @@ func xtrim(c *command.Ctx) error {
 		}
 		switch {
 		case o.trim.References == stream.OnlyAcknowledged:
-			stageTrim(c, &o, bound)
+			stageAcked(c, edge)
 		case bound != nil || o.refsArg != 0:
 			stage(c, &o, nil, bound)
 		}

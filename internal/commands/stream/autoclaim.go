@@ -82,11 +82,12 @@ func xautoclaim(c *command.Ctx) error {
 		return engine.StoreError(err)
 	}
 	begin := len(c.Out.Buf)
-	if err := autoClaim(&cl, &o, tries); err != nil {
+	err = autoClaim(&cl, &o, tries)
+	cl.end()
+	if err != nil {
 		c.Out.Buf = c.Out.Buf[:begin]
 		return engine.StoreError(err)
 	}
-	cl.end()
 	return nil
 }
 
@@ -121,7 +122,7 @@ func autoClaim(cl *claimer, o *autoClaimOptions, tries int64) error {
 		default:
 			times := b.Count
 			if !o.justID {
-				times++
+				times = oneMore(times)
 			}
 			if err := cl.take(b.ID, c.Now(), times); err != nil {
 				return err

@@ -106,21 +106,20 @@ func xclaim(c *command.Ctx) error {
 	s := x.Edit()
 	g = s.Writable(g)
 	cl := claimer{claims: claims{c, c.Slot(1), c.Args[1], c.Args[2]}, s: s, g: g, justID: o.justID}
+	if err := cl.begin(c.Args[3]); err != nil {
+		return engine.StoreError(err)
+	}
 	advanced := g.Last().Less(o.last)
 	if advanced {
 		g.Advance(o.last, g.Read())
-	}
-	if err := cl.begin(c.Args[3]); err != nil {
-		return engine.StoreError(err)
 	}
 	begin := len(c.Out.Buf)
 	d := c.Out.Defer(len(o.ids))
 	n := 0
 	for _, id := range o.ids {
-		claimed, err := cl.claimID(id, &o)
-		if err != nil {
-			c.Out.Buf = c.Out.Buf[:begin]
-			return engine.StoreError(err)
+		var claimed bool
+		if claimed, err = cl.claimID(id, &o); err != nil {
+			break
 		}
 		if claimed {
 			n++
@@ -130,6 +129,10 @@ func xclaim(c *command.Ctx) error {
 		cl.advance(g)
 	}
 	cl.end()
+	if err != nil {
+		c.Out.Buf = c.Out.Buf[:begin]
+		return engine.StoreError(err)
+	}
 	c.Out.SetArray(d, n)
 	return nil
 }
@@ -210,7 +213,7 @@ func (cl *claimer) claimID(id stream.ID, o *claimOptions) (claimed bool, err err
 	case o.retries >= 0:
 		count = uint64(o.retries)
 	case !o.justID:
-		count++
+		count = oneMore(count)
 	}
 	return true, cl.take(id, o.time, count)
 }

@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"math"
 	"strconv"
 
 	"github.com/redwingdb/redwing/internal/command"
@@ -55,6 +56,9 @@ func (p *claims) claim(g stream.Group, consumer []byte, id stream.ID, timeMillis
 		wordRetryCount, strconv.AppendUint(countText[:0], count, 10),
 		wordForce, wordJustID, wordLastID, g.Last().Append(lastText[:0]))
 }
+
+// oneMore counts a delivery. The count saturates, since RETRYCOUNT could not propagate a higher one.
+func oneMore(count uint64) uint64 { return min(count, math.MaxInt64-1) + 1 }
 
 // advance propagates how far the group has read:
 //

@@ -167,6 +167,7 @@ func deliver(p *claims, s stream.Stream, g stream.Group, consumer stream.Consume
 		if !o.noAck {
 			// After XGROUP SETID to an older id a consumer may have the entry already.
 			if err := g.Deliver(it.ID, consumer, now, 1); err != nil {
+				p.created(consumer.Name()) // perhaps no claim has named the consumer
 				p.advance(g)
 				return err
 			}
@@ -204,10 +205,10 @@ func replyHistory(p *claims, s stream.Stream, g stream.Group, consumer stream.Co
 			c.Out.NullArray()
 			continue
 		}
-		if err := g.Deliver(b.ID, consumer, c.Now(), b.Count+1); err != nil {
+		if err := g.Deliver(b.ID, consumer, c.Now(), oneMore(b.Count)); err != nil {
 			return err
 		}
-		p.claim(g, consumer.Name(), b.ID, c.Now(), b.Count+1)
+		p.claim(g, consumer.Name(), b.ID, c.Now(), oneMore(b.Count))
 	}
 	c.Out.SetArray(d, int(n))
 	return nil

@@ -103,7 +103,7 @@ func TestReferences(t *testing.T) {
 		xackdel s g acked ids 3 2 5 6          -> [-1 2 2] | XACK s g 5-0 6-0
 		xpending s g - + 10                    -> []
 		xrange s - +                           -> [[2-0 [f v]] [5-0 [f v]] [6-0 [f v]] [7-0 [f v]] [8-0 [f v]] [9-0 [f v]]]
-		xtrim s maxlen 2 acked                 -> 1 | XTRIM s MAXLEN = 2 ACKED
+		xtrim s maxlen 2 acked                 -> 1 | XTRIM s MINID = 2-1 ACKED
 		xreadgroup group h d count 1 streams s > -> [[s [[5-0 [f v]]]]] | XCLAIM s h d 0 5-0 TIME 1000000 RETRYCOUNT 1 FORCE JUSTID LASTID 5-0; XGROUP SETID s h 5-0 ENTRIESREAD 5
 		xtrim s minid 7 acked                  -> 0
 		xackdel s h ids 1 5                    -> [1] | XACK s h 5-0; XDEL s 5-0
@@ -118,7 +118,7 @@ func TestReferences(t *testing.T) {
 		xadd s delref 14 f v                   -> 14-0 | xadd s 14-0 f v
 		xgroup setid s g 14                    -> OK | xgroup setid s g 14
 		xgroup setid s h 14                    -> OK | xgroup setid s h 14
-		xadd s minid 14 acked 15 f v           -> 15-0 | xadd s 15-0 f v; XTRIM s MINID = 14 ACKED
+		xadd s minid 14 acked 15 f v           -> 15-0 | xadd s 15-0 f v; XTRIM s MINID = 13-1 ACKED
 		xtrim s maxlen ~ 1 limit 100 acked     -> 0
 		xtrim s maxlen = 1 keepref             -> 1 | xtrim s maxlen = 1
 	`)

@@ -52,15 +52,17 @@ type Trim struct {
 }
 
 // Trim deletes entries from the beginning (t_stream.c, streamTrim) and returns their
-// number. With Approx it also returns the first id that it has not checked. Only an exact
-// trim, or one that handles references, can fail. The entries deleted before the error stay
-// deleted.
+// number. With OnlyAcknowledged, edge is the last id that it has deleted; no unreferenced entry
+// before edge remains. Otherwise, with Approx, edge is the first id that it has not checked.
+// Only an exact trim, or one that handles references, can fail. The entries deleted before the
+// error stay deleted.
 func (s Stream) Trim(t Trim) (taken int, edge ID, err error) {
 	s.last = tail{}
 	looked := int64(0)
-	for from := (ID{}); ; {
+	var lastTaken ID
+	for from, more := (ID{}), true; ; {
 		p := s.nodes.ceil(s.A, from)
-		if !p.ok() {
+		if !more || !p.ok() {
 			edge = MaxID
 			break
 		}
@@ -74,7 +76,7 @@ func (s Stream) Trim(t Trim) (taken int, edge ID, err error) {
 			break
 		}
 		looked += live
-		from, _ = p.id().Next()
+		from, more = p.id().Next()
 		if whole && t.References == KeepReferences {
 			s.length -= uint64(live)
 			taken += int(live)
@@ -82,7 +84,7 @@ func (s Stream) Trim(t Trim) (taken int, edge ID, err error) {
 			s.nodes.remove(s.A, p.id())
 			continue
 		}
-		n, failed := s.trimNode(&t, p, whole)
+		n, failed := s.trimNode(&t, p, whole, &lastTaken)
 		if taken += n; failed != nil || !whole {
 			err = failed
 			break
@@ -90,6 +92,9 @@ func (s Stream) Trim(t Trim) (taken int, edge ID, err error) {
 	}
 	if taken > 0 {
 		s.findFirst()
+	}
+	if t.References == OnlyAcknowledged {
+		edge = lastTaken
 	}
 	return taken, edge, err
 }
@@ -113,7 +118,8 @@ func (t *Trim) takesNode(s Stream, master ID, lp []byte, live int64) bool {
 
 // trimNode marks the first entries of the node at p, or all of them, as deleted, as far as
 // references allow it. A node whose other entries are all deleted stays, as in Redis.
-func (s Stream) trimNode(t *Trim, p cursor, whole bool) (n int, err error) {
+// It stores each deleted id in last.
+func (s Stream) trimNode(t *Trim, p cursor, whole bool, last *ID) (n int, err error) {
 	s.unshareNode(p)
 	ref := p.ref()
 	h := readHead(bytesAt(s.A, *ref))
@@ -139,6 +145,7 @@ func (s Stream) trimNode(t *Trim, p cursor, whole bool) (n int, err error) {
 			s.forget(x.id, t.OnRefRemoved)
 		}
 		lp[x.off] |= flagDeleted
+		*last = x.id
 		s.length--
 		n++
 	}
