@@ -68,8 +68,8 @@ func newRestore(g *global) *cobra.Command {
 		Use:   "restore --from DIR",
 		Short: "Restore a backup",
 		Long: `Loads a backup into a cluster, which may have a different number of shards. All
-files are checked against the manifest before the first key is written. Keys
-that have expired since the backup are left out.
+files are checked against the manifest before the first key is written, and in a
+dry run. Keys that have expired since the backup are left out.
 
 The cluster must be empty. With --merge it may have keys. A key that exists in
 both is kept as it is, or replaced by that of the backup with --replace.
@@ -109,6 +109,9 @@ When the copy has caught up, clusterctl asks whether to cut over. It then pauses
 writes at the source (CLIENT PAUSE WRITE), copies the rest and compares both
 sides. After that, point your clients at the new cluster. With --no-pause you
 have to stop the writers yourself.
+
+Before it deletes or replaces keys of this cluster, and in a dry run, clusterctl
+reads a whole snapshot of the source, to be sure that it can copy all of it.
 
 If the source has keys in several databases, choose one with --db. The data of
 the source is not changed. If the import is interrupted, run the same command

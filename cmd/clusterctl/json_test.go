@@ -62,6 +62,8 @@ func TestOneNameOneType(t *testing.T) {
 	}
 	w := fakecluster.Formed(t, 2, 1)
 	_, asks := commandLines(t, w)
+	delete(asks, "restore") // their dry runs read real data: see below
+	delete(asks, "import")
 	for name, args := range asks {
 		read(name, on(w, append(append(strings.Fields(name), args...), "--dry-run", "-o", "json")...).out)
 	}

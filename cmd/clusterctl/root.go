@@ -151,10 +151,20 @@ type plan interface {
 	Apply(ctx context.Context, c *clusterctl.Conns, pr clusterctl.Progress) error
 }
 
+// preflighter is a plan that depends on data outside of the cluster. A dry run reads that data too.
+type preflighter interface {
+	Preflight(ctx context.Context, c *clusterctl.Conns, pr clusterctl.Progress) error
+}
+
 // execute prints the plan, asks for confirmation if it changes anything, and applies it. With
 // --output json it also prints the plan to standard output at the end.
 func (g *global) execute(ctx context.Context, c *clusterctl.Conns, p plan) error {
 	if g.dryRun {
+		if p, ok := p.(preflighter); ok {
+			if err := p.Preflight(ctx, c, clusterctl.NewTerminal(g.t.err, g.t.errTTY)); err != nil {
+				return err
+			}
+		}
 		return p.Print(g.t.out, g.json())
 	}
 	if err := p.Print(g.t.err, false); err != nil {

@@ -1,11 +1,14 @@
 package clusterctl
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -278,9 +281,39 @@ func (p *Import) from(addr string, c *Conns) transfer.Endpoint {
 	return transfer.Endpoint{Addr: dialAddr(addr), User: p.o.User, Password: p.o.Password, TLS: tlsTo(p.tls, nil), Timeout: c.o.Timeout}
 }
 
+// Preflight reads a snapshot of every source to its end, and returns an error if the import could not
+// copy one of them. It changes nothing. Only the whole snapshot tells: the version in INFO does not say
+// whether the user may replicate, or whether some key has a type that cannot be copied.
+func (p *Import) Preflight(ctx context.Context, c *Conns, pr Progress) error {
+	var keys atomic.Int64
+	all := p.sources.keys()
+	stop := showProgress(pr, func() (float64, string) {
+		n := keys.Load()
+		return min(1, share64(n, all)), fmt.Sprintf("%d of about %d keys of the source checked", n, all)
+	})
+	errs := make([]error, len(p.sources.list))
+	each(len(errs), func(i int) {
+		from := p.from(p.sources.list[i].Addr, c)
+		if err := transfer.Probe(ctx, from, p.sources.db, &keys); err != nil {
+			errs[i] = fmt.Errorf("%s cannot be imported: %w", from.Addr, sourceError(from, err))
+		}
+	})
+	stop()
+	pr.Done()
+	if err := cmp.Or(errs...); err != nil {
+		return fmt.Errorf("%w (the cluster is unchanged)", interrupted(ctx, err))
+	}
+	return nil
+}
+
 // Apply runs the import. If it is interrupted, the source is unchanged; its writers may have been
-// paused for a while.
+// paused for a while. If the cluster has keys, none is deleted or replaced before Preflight has passed.
 func (p *Import) Apply(ctx context.Context, c *Conns, pr Progress) error {
+	if p.existing > 0 || slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Action == Flush }) {
+		if err := p.Preflight(ctx, c, pr); err != nil {
+			return err
+		}
+	}
 	r := &importRun{p: p, c: c, pr: pr}
 	err := r.run(ctx)
 	pr.Done()

@@ -140,9 +140,16 @@ func (r *Restore) planKeys(ctx context.Context, c *Conns, st *State) error {
 // continues reports whether r continues an interrupted restore into an empty cluster.
 func (r *Restore) continues() bool { return r.left != nil && !r.o.Merge }
 
+// Preflight reads all files of the backup, and returns an error if one of them is damaged or cannot be
+// read. It changes nothing.
+func (r *Restore) Preflight(ctx context.Context, _ *Conns, pr Progress) error {
+	_, err := VerifyBackup(ctx, r.fsys, r.dir, pr)
+	return err
+}
+
 // Apply restores the backup. If it is interrupted, the same restore continues it.
 func (r *Restore) Apply(ctx context.Context, c *Conns, pr Progress) error {
-	if _, err := VerifyBackup(ctx, r.fsys, r.dir, pr); err != nil {
+	if err := r.Preflight(ctx, c, pr); err != nil {
 		return err
 	}
 	for i, s := range r.Steps {

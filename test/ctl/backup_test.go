@@ -55,6 +55,7 @@ func TestBackupAndRestore(t *testing.T) {
 	refused := func(why string) {
 		t.Helper()
 		ctl("backup", "--verify", dir).want(t, 1, why)
+		e.ctl("restore", "--from", dir, "--dry-run").want(t, 1, why)
 		e.ctl("restore", "--from", dir, "--yes").want(t, 1, why)
 		if got := contentOf(t, e.addr(0), e.addr(1), e.addr(2)); len(got) != 0 {
 			t.Fatalf("%d keys of a damaged backup were restored", len(got))

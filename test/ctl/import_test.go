@@ -30,6 +30,7 @@ func TestImport(t *testing.T) {
 	t.Run("expiries", func(t *testing.T) { importExpiries(t, d, primaries) })
 	t.Run("expiries of fields", func(t *testing.T) { importFieldExpiries(t, d, primaries) })
 	t.Run("databases", func(t *testing.T) { importDatabases(t, d, primaries) })
+	t.Run("unreadable source", func(t *testing.T) { importUnreadable(t, d, primaries) })
 	t.Run("tls", func(t *testing.T) { importTLS(t, d, primaries) })
 	t.Run("cluster", func(t *testing.T) { importCluster(t, d, primaries) })
 	t.Run("newer clusters", func(t *testing.T) { importNewerClusters(t, d, primaries) })
@@ -291,6 +292,27 @@ func importDatabases(t *testing.T, d *dev, primaries []string) {
 		return nil
 	})
 	d.ctl("import", "--from", replica.Addr(), "--db", "0", "--flush", "--dry-run").want(t, 0, "is a replica: its primary "+s.Addr())
+}
+
+// One primary of the source does not send its data. The keys of the cluster must stay as they are.
+func importUnreadable(t *testing.T, d *dev, primaries []string) {
+	var servers []*redistest.Server
+	for range 3 {
+		servers = append(servers, redistest.Start(t, "--cluster-enabled", "yes"))
+	}
+	sources := formSource(t, redistest.Lookup(t, "redis-cli"), servers...)
+	for value, addrs := range map[string][]string{"of the source": sources, "of the cluster": primaries} {
+		c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: addrs, Protocol: 2, DisableIdentity: true})
+		if err := errors.Join(c.Set(t.Context(), "b", value, 0).Err(), c.Close()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	want := contentOf(t, primaries...)
+	servers[2].Do("ACL", "SETUSER", "default", "-psync")
+	for _, how := range [][]string{{"--flush", "--dry-run"}, {"--flush", "--yes"}, {"--merge", "--yes"}} {
+		d.ctl(append([]string{"import", "--from", sources[0]}, how...)...).want(t, 1, sources[2]+" cannot be imported", "the cluster is unchanged")
+		wantSame(t, contentOf(t, primaries...), want)
+	}
 }
 
 // formSource creates a cluster of three new servers.

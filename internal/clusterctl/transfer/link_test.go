@@ -10,6 +10,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -167,6 +168,24 @@ const testMark = "0123456789012345678901234567890123456789"
 
 func full(id string, offset int, rdb, stream string) string {
 	return fmt.Sprintf("+FULLRESYNC %s %d\r\n$EOF:%s\r\n%s%s%s", id, offset, testMark, rdb, testMark, stream)
+}
+
+// Probe fails on what a Flow could not copy, wherever in the snapshot that is.
+func TestProbe(t *testing.T) {
+	const key, end = "\x00\x01k\x01v", "\xff\x00\x00\x00\x00\x00\x00\x00\x00"
+	for snapshot, want := range map[string]string{
+		"REDIS0009" + key + end:               "",
+		"REDIS0079" + key + end:               "version",
+		"REDIS0009" + key + "\x07\x01m" + end: "module",
+		"REDIS0009" + key:                     "EOF",
+	} {
+		src := newFakeSource(t, func(_ int, out io.Writer) { _, _ = io.WriteString(out, full(testMark, 0, snapshot, "")) })
+		var keys atomic.Int64
+		err := Probe(t.Context(), Endpoint{Addr: src.ln.Addr().String()}, 0, &keys)
+		if want == "" && (err != nil || keys.Load() != 1) || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
+			t.Errorf("%q: %d keys, %v; want the error %q", snapshot, keys.Load(), err, want)
+		}
+	}
 }
 
 // A link asks only for what is missing. The stream of a history is complete, whatever connections

@@ -4,6 +4,8 @@ import (
 	"bufio"
 	"context"
 	"fmt"
+	"io"
+	"sync/atomic"
 
 	"github.com/redwingdb/redwing/internal/persist/rdb"
 )
@@ -38,9 +40,39 @@ func (f *Flow) deleteCopied(ctx context.Context) error {
 	return nil
 }
 
+func newSnapshotReader(src io.Reader) *rdb.Reader {
+	return rdb.NewReader(bufio.NewReaderSize(src, 256<<10), rdb.ReaderOptions{MaxDB: 1 << 30, MaxString: maxString})
+}
+
+// Probe reads a snapshot of a server as a Flow does, and discards the requests that would copy database
+// db. It returns the error with which a Flow would fail on that snapshot. It adds each key of db to keys.
+func Probe(ctx context.Context, ep Endpoint, db int, keys *atomic.Int64) error {
+	src, err := Sync(ctx, ep, SyncOptions{})
+	if err != nil {
+		return err
+	}
+	defer src.Close()
+	r := newSnapshotReader(src.RDB())
+	encoder := Encoder{Replace: true, Emit: func(Op) error { return nil }}
+	for {
+		ev, err := r.Next()
+		switch {
+		case err != nil || ev == rdb.EventEnd:
+			return err
+		case !r.Importing.Empty():
+			return ErrMoving
+		case ev == rdb.EventKey && r.Key.DB == db:
+			if err := encoder.Key(r); err != nil {
+				return err
+			}
+			keys.Add(1)
+		}
+	}
+}
+
 // load copies the keys of the RDB.
 func (f *Flow) load() error {
-	r := rdb.NewReader(bufio.NewReaderSize(f.history.rdb, 256<<10), rdb.ReaderOptions{MaxDB: 1 << 30, MaxString: maxString})
+	r := newSnapshotReader(f.history.rdb)
 	for {
 		ev, err := r.Next()
 		if err != nil {
