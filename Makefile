@@ -11,12 +11,12 @@ export GOFLAGS += -trimpath
 # The tests of whole nodes run after the others and one package at a time: times count there, and
 # two of them at once starve each other on a machine with two processors. They build the programs
 # that they run, which the cache of go test does not know: hence -count=1.
-WHOLE     := ./test/cluster ./test/ctl ./test/docs ./test/hostile ./test/memory ./test/replicas ./test/web
+WHOLE     := ./test/cluster ./test/ctl ./test/docs ./test/hostile ./test/memory ./test/nemesis ./test/replicas ./test/web
 UNITS     = $$($(GO) list $(PACKAGES) | grep -vFx "$$($(GO) list $(WHOLE))")
 AT_ONCE   ?= $$(($$(getconf _NPROCESSORS_ONLN) + 2))
 
 .DEFAULT_GOAL := build
-.PHONY: help build dev dev-down test test-long race lint fuzz bench bench-types bench-scripts bench-moves bench-faults bench-idle fmt image redis trivial
+.PHONY: help build dev dev-down test test-long nemesis race lint fuzz bench bench-types bench-scripts bench-moves bench-faults bench-idle fmt image redis trivial
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## /  \1\t/' | expand -t 14
@@ -40,6 +40,11 @@ test: redis build ## run the tests (installs redis-server where it can)
 test-long: redis build ## run the tests with all their seeds and rounds
 	$(GO) test -timeout 60m $(UNITS)
 	$(GO) test -timeout 60m -count=1 -p 1 $(WHOLE)
+
+MINUTES   ?= 10
+nemesis: ## play random faults against real nodes: SEED= MINUTES= ROUNDS= MODE=async|sync PERSISTENCE=rdb|everysec|always BIN=folder
+	$(GO) test -count=1 -timeout 0 -v -run TestNemesis ./test/nemesis -nemesis.seed=$(or $(SEED),0) -nemesis.minutes=$(MINUTES) \
+	  -nemesis.rounds=$(or $(ROUNDS),0) -nemesis.mode=$(MODE) -nemesis.persistence=$(PERSISTENCE) -nemesis.bin=$(abspath $(BIN))
 
 race: export CGO_ENABLED = 1
 race: redis build ## run the tests with the race detector and checked arenas

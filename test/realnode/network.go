@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -28,6 +29,7 @@ type Network struct {
 		next    *walk // has not begun
 		closed  bool
 	}
+	lag     atomic.Int64 // nanoseconds
 	walking sync.Mutex
 	wg      sync.WaitGroup
 	members []*member
@@ -81,7 +83,7 @@ func (l *Network) Start(i int) {
 	l.t.Helper()
 	m := l.members[i]
 	if m.lns == nil {
-		m.lns = []net.Listener{l.listen(i, m.announced, m.Port), l.listen(i, m.announced+config.BusOffset, m.Port+config.BusOffset)}
+		m.lns = []net.Listener{l.listen(i, m.announced, m.Port, true), l.listen(i, m.announced+config.BusOffset, m.Port+config.BusOffset, false)}
 	}
 	m.Start()
 	l.mu.Lock()
@@ -111,6 +113,10 @@ func (l *Network) SetCut(from, to int, cut bool) {
 	l.mu.changed.Broadcast()
 }
 
+// SetLag delays what nodes send from their client ports, above all the streams to their replicas.
+// The cluster bus is not delayed.
+func (l *Network) SetLag(d time.Duration) { l.lag.Store(int64(d)) }
+
 // Repair restores all directions.
 func (l *Network) Repair() {
 	l.mu.Lock()
@@ -134,7 +140,7 @@ func (l *Network) close() {
 	l.wg.Wait()
 }
 
-func (l *Network) listen(to, announced, port int) net.Listener {
+func (l *Network) listen(to, announced, port int, lags bool) net.Listener {
 	l.t.Helper()
 	ln, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", announced))
 	if err != nil {
@@ -146,7 +152,7 @@ func (l *Network) listen(to, announced, port int) net.Listener {
 			if err != nil {
 				return
 			}
-			l.wg.Go(func() { l.serve(c, to, port) })
+			l.wg.Go(func() { l.serve(c, to, port, lags) })
 		}
 	})
 	return ln
@@ -171,7 +177,7 @@ func (l *Network) drop(c net.Conn) {
 	_ = c.Close()
 }
 
-func (l *Network) serve(c net.Conn, to, port int) {
+func (l *Network) serve(c net.Conn, to, port int, lags bool) {
 	if !l.hold(c) {
 		return
 	}
@@ -198,18 +204,21 @@ func (l *Network) serve(c net.Conn, to, port int) {
 	}
 	defer l.drop(d)
 	var both sync.WaitGroup
-	both.Go(func() { l.relay(d, c, there) })
-	both.Go(func() { l.relay(c, d, back) })
+	both.Go(func() { l.relay(d, c, there, false) })
+	both.Go(func() { l.relay(c, d, back, lags) })
 	both.Wait()
 }
 
 // relay copies data from src to dst until either side ends.
-func (l *Network) relay(dst, src net.Conn, way func() (from, to int)) {
+func (l *Network) relay(dst, src net.Conn, way func() (from, to int), lags bool) {
 	defer dst.Close()
 	defer src.Close()
-	buf := make([]byte, 32<<10)
+	buf := make([]byte, 256<<10)
 	for {
 		n, err := src.Read(buf)
+		if lags {
+			time.Sleep(time.Duration(l.lag.Load()))
+		}
 		if !l.pass(way) {
 			return
 		}
