@@ -128,8 +128,8 @@ func keysElsewhere(v *topology.View, slot slots.Slot, to topology.ShardID) error
 		return topology.ErrNotOwner
 	}
 	if open := owner.OpenSlotAt(slot); open != nil {
-		if peer := v.ShardOf(open.Peer); peer != nil && peer.ID != to {
-			return cluster.ErrSlotMigrating(slot, open.Peer)
+		if peer := v.PeerShard(owner, open); peer != nil && peer.ID != to {
+			return cluster.ErrSlotMigrating(slot, peer.Primary)
 		}
 	}
 	return nil

@@ -231,9 +231,9 @@ func (s *Session) replyError(out *resp.Writer, start int, spec *command.Spec, er
 	s.srv.fail(out, spec, e)
 }
 
-// finishReply drops the reply if CLIENT REPLY says so, and ends ASKING.
+// finishReply drops the reply if CLIENT REPLY says so, and ends ASKING, which lasts as long as its command is blocked.
 func (s *Session) finishReply() {
-	if s.client.asking && s.req.spec != nil && !s.tx.open && s.req.spec.Run != nil && s.req.spec.Name != "asking" {
+	if s.client.asking && s.wait != blocked && s.req.spec != nil && !s.tx.open && s.req.spec.Run != nil && s.req.spec.Name != "asking" {
 		s.client.asking = false
 	}
 	if s.cache.given {

@@ -183,7 +183,7 @@ func (s *Session) routeNestedKeys(c *command.Ctx, slot slots.Slot) *resp.Error {
 		_, ok := c.DB.Peek(slot, c.Args[arg])
 		return ok
 	}
-	v := Route(at, c.Spec.Flags, keys, s.access(), lease, present)
+	v := Route(at, c.Spec.Flags, withoutRepeats(keys, c.Args), s.access(), lease, present)
 	if key := c.Args[keys[0].Arg]; v.Kind == Serve && v.Shard != at.view.Owner(slot) && !present(keys[0].Arg) &&
 		!slices.ContainsFunc(s.req.keys, func(declared []byte) bool { return bytes.Equal(declared, key) }) {
 		return errNestedElsewhere // the slot is imported, and ASKING vouches only for the declared keys

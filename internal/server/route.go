@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bytes"
 	"strconv"
 
 	"github.com/redwingdb/redwing/internal/command"
@@ -97,13 +98,17 @@ func Route(at *localView, flags command.Flags, keys []KeySlot, access Access, le
 		return routeMigrating(v, owner, keys, present)
 	}
 	if mine := v.ShardOf(self); mine != nil {
-		if mine.Primary == self && (access.Asking || flags&command.Asking != 0) {
-			if verdict, ok := routeImporting(mine, keys, lease, present); ok {
-				return verdict
-			}
-		}
-		if mine == owner && (access.ReadOnly || channel) && flags&command.Write == 0 {
+		primary, reads := mine.Primary == self, access.ReadOnly && flags&command.Write == 0
+		switch asking := access.Asking || flags&command.Asking != 0; {
+		case mine == owner && channel && flags&command.Write == 0:
 			return Verdict{Slot: slot, Shard: owner}
+		case mine == owner && reads:
+			return routeMigrating(v, owner, keys, present)
+		case asking && (primary || reads) && mine.OpenSlotAt(slot) != nil && mine != owner:
+			if primary && lease.Until(mine.ID, mine.Term) <= lease.Now {
+				return Verdict{Kind: DownLease, Slot: slot, Shard: mine}
+			}
+			return routeImporting(mine, keys, present)
 		}
 	}
 	return Verdict{Moved, slot, owner, v.Node(owner.Primary)}
@@ -120,7 +125,7 @@ func routeLeft(v *topology.View, self topology.NodeID, slot slots.Slot, now int6
 	return Verdict{Kind: DownUnowned, Slot: slot}
 }
 
-// routeMigrating routes to a slot that this node owns in a shard with open slots.
+// routeMigrating routes to a slot of this node's shard, which may be migrating.
 func routeMigrating(v *topology.View, owner *topology.Shard, keys []KeySlot, present func(arg int) bool) Verdict {
 	slot := keys[0].Slot
 	here := Verdict{Slot: slot, Shard: owner}
@@ -142,31 +147,34 @@ func routeMigrating(v *topology.View, owner *topology.Shard, keys []KeySlot, pre
 	case there > 0:
 		return Verdict{Kind: TryAgain, Slot: slot, Shard: owner}
 	}
-	if peer := v.Node(open.Peer); peer != nil {
-		return Verdict{Ask, slot, owner, peer}
+	if peer := v.PeerShard(owner, open); peer != nil {
+		return Verdict{Ask, slot, owner, v.Node(peer.Primary)}
 	}
 	return here // the peer has left: the slot is whole here
 }
 
 // routeImporting routes an asking request to a slot that this node's shard imports.
-// ok is false if it does not.
-func routeImporting(mine *topology.Shard, keys []KeySlot, lease Lease, present func(arg int) bool) (_ Verdict, ok bool) {
+func routeImporting(mine *topology.Shard, keys []KeySlot, present func(arg int) bool) Verdict {
 	slot := keys[0].Slot
-	open := mine.OpenSlotAt(slot)
-	if open == nil || open.State != topology.Importing {
-		return Verdict{}, false
-	}
-	if lease.Until(mine.ID, mine.Term) <= lease.Now {
-		return Verdict{Kind: DownLease, Slot: slot, Shard: mine}, true
-	}
 	if len(keys) > 1 && present != nil {
 		for _, k := range keys {
 			if !present(k.Arg) {
-				return Verdict{Kind: TryAgain, Slot: slot, Shard: mine}, true
+				return Verdict{Kind: TryAgain, Slot: slot, Shard: mine}
 			}
 		}
 	}
-	return Verdict{Slot: slot, Shard: mine}, true
+	return Verdict{Slot: slot, Shard: mine}
+}
+
+// withoutRepeats returns only the first of keys if all are the same key, which cannot be split between
+// two nodes. names has their names, by KeySlot.Arg.
+func withoutRepeats(keys []KeySlot, names [][]byte) []KeySlot {
+	for _, k := range keys {
+		if k.DB != keys[0].DB || !bytes.Equal(names[k.Arg], names[keys[0].Arg]) {
+			return keys
+		}
+	}
+	return keys[:min(len(keys), 1)]
 }
 
 // reach says how a client reaches this node, and so which addresses of others it can use.

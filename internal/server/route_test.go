@@ -80,6 +80,11 @@ func TestRoute(t *testing.T) {
 		{"importing, asking, several, all here", nodeB, write, keys(10, 10), Access{Asking: true}, false, "11", Serve, ""},
 		{"importing, asking, several, some here", nodeB, write, keys(10, 10), Access{Asking: true}, false, "10", TryAgain, ""},
 		{"importing, asking, lease over", nodeB, write, keys(10), Access{Asking: true}, true, "1", DownLease, ""},
+		{"replica, readonly, migrating, present", nodeC, read, keys(10), Access{ReadOnly: true}, true, "1", Serve, ""},
+		{"replica, readonly, migrating, absent", nodeC, read, keys(10), Access{ReadOnly: true}, true, "0", Ask, nodeB},
+		{"replica, readonly, migrating, some absent", nodeC, read, keys(10, 10), Access{ReadOnly: true}, true, "10", TryAgain, ""},
+		{"replica, migrating, a channel", nodeC, command.PubSub, keys(10), Access{ReadOnly: true}, true, "0", Serve, ""},
+		{"replica, asking, migrating", nodeC, read, keys(10), Access{Asking: true}, true, "1", Moved, nodeA},
 		{"stranger", topology.NodeID(strings.Repeat("e", 40)), read, keys(1), Access{ReadOnly: true}, true, "", Moved, nodeA},
 	} {
 		t.Run(c.name, func(t *testing.T) {

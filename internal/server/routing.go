@@ -143,9 +143,7 @@ func (s *Session) routeTo(flags command.Flags) *resp.Error {
 	case Serve:
 		s.req.route.at, s.req.route.shard, s.req.route.slot = at, v.Shard, v.Slot
 		s.req.route.leased = v.Shard.Primary == at.self && flags&command.PubSub == 0
-		if s.req.route.leased { // a channel is never half-way moved
-			s.req.route.open = len(v.Shard.Open) > 0
-		}
+		s.req.route.open = len(v.Shard.Open) > 0 && flags&command.PubSub == 0 // a channel is never half-way moved
 		return nil
 	case Moved, DownUnowned:
 		if !s.req.refreshed {
@@ -251,7 +249,7 @@ func (s *Session) recheck(flags command.Flags) (verdict, *resp.Error) {
 	if !s.req.route.open {
 		return pass, nil
 	}
-	v := Route(s.req.route.at, flags, s.req.slots, s.access(), Lease{s.now, s.srv.leaseUntil}, func(arg int) bool {
+	v := Route(s.req.route.at, flags, withoutRepeats(s.req.slots, s.req.keys), s.access(), Lease{s.now, s.srv.leaseUntil}, func(arg int) bool {
 		if name := s.req.spec.Name; name == "migrate" || name == "clusterscan" {
 			return true // what the first does not find has been moved, and a cursor is no key
 		}

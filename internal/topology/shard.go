@@ -49,7 +49,7 @@ const (
 type OpenSlot struct {
 	Slot  slots.Slot `json:"slot"`
 	State OpenState  `json:"state"`
-	// Peer is the node named in SETSLOT.
+	// Peer is the node named in SETSLOT. View.PeerShard follows it through failovers.
 	Peer NodeID `json:"peer"`
 }
 
@@ -81,4 +81,33 @@ func (s *Shard) OpenSlotAt(slot slots.Slot) *OpenSlot {
 		}
 	}
 	return nil
+}
+
+// PeerShard returns the shard at the other end of an open slot of s, or nil if there is none. The node that
+// SETSLOT has named may have been replaced by a failover since, and then been removed or joined another
+// shard. The marks belong to the shards, so the one that has the opposite mark is then the peer.
+func (v *View) PeerShard(s *Shard, open *OpenSlot) *Shard {
+	isOpposite := func(other *Shard) bool {
+		if open.State == Importing {
+			return other.Slots.Has(open.Slot)
+		}
+		mark := other.OpenSlotAt(open.Slot)
+		return mark != nil && mark.State == Importing
+	}
+	named := v.ShardOf(open.Peer)
+	if named != nil && named.ID == s.ID {
+		named = nil
+	}
+	if named != nil && isOpposite(named) {
+		return named
+	}
+	if named != nil && named.Primary == open.Peer && !named.Slots.Empty() {
+		return named // nothing has changed, and its mark is yet to come
+	}
+	for i := range v.Shards {
+		if isOpposite(&v.Shards[i]) {
+			return &v.Shards[i]
+		}
+	}
+	return named
 }

@@ -61,7 +61,11 @@ func (s *localView) appendNode(b *strings.Builder, n *topology.Node) {
 			if open.State == topology.Importing {
 				arrow = "-<-"
 			}
-			b.WriteString(" [" + strconv.Itoa(int(open.Slot)) + arrow + string(open.Peer) + "]")
+			peer := open.Peer
+			if other := s.view.PeerShard(shard, &open); other != nil {
+				peer = other.Primary
+			}
+			b.WriteString(" [" + strconv.Itoa(int(open.Slot)) + arrow + string(peer) + "]")
 		}
 	}
 }
