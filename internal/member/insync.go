@@ -58,7 +58,13 @@ func newSyncWrites(c *Cluster) *syncWrites {
 // questions returns what replication asks.
 func (s *syncWrites) questions() *replication.InSync {
 	return &replication.InSync{Allowed: s.allowed.Load, OnAck: s.wake, AwaitOutside: s.awaitOutside, AwaitMayDrop: s.awaitMayDrop,
-		DiskOnly: s.c.runs.DiskOnly}
+		DiskOnly: s.c.runs.DiskOnly, NeedsFile: s.needsFile}
+}
+
+// needsFile reports whether the settings of this node promise that what it acknowledges is on disk.
+func (s *syncWrites) needsFile() bool {
+	cfg := s.c.o.Config
+	return cfg.AppendOnly.Get() && cfg.AppendFsync.Get() == "always"
 }
 
 func (s *syncWrites) wake() {
@@ -117,7 +123,7 @@ func (s *syncWrites) step() *insync.Proposal {
 		r := &s.mu.seen[i]
 		s.mu.copies = append(s.mu.copies, insync.Copy{
 			Member: topology.Member{Node: topology.NodeID(r.Node), Run: topology.RunID(r.Run)},
-			Online: r.Online, Offset: r.Offset, HeardAt: r.AckMono,
+			Online: r.Online, Offset: r.Offset, HeardAt: r.AckMono, Volatile: r.Volatile,
 		})
 	}
 	verdict, proposal := s.mu.machine.Step(clock.Mono(), v, s.end(), s.mu.copies)
@@ -155,11 +161,10 @@ func (s *syncWrites) updateRuns() {
 	v := s.c.consensus.View()
 	self := s.c.consensus.Self()
 	shard := v.ShardOf(self)
-	inSync := s.allowed.Load() && shard != nil && shard.IsInSync(self, s.c.runID) &&
-		o.Config.AppendOnly.Get() && o.Config.AppendFsync.Get() == "always"
+	inSync := s.allowed.Load() && shard != nil && shard.IsInSync(self, s.c.runID) && s.needsFile()
 	synced, on := o.Rewrites.File().Synced()
 	if inSync && !on && !h.DiskOnly() {
-		return // no file yet
+		return // no file yet: the primary does not count the acknowledgements of this copy
 	}
 	h.Update(inSync, o.Effects.Offset(), synced)
 }
@@ -259,6 +264,13 @@ func (s *syncWrites) confirm(ctx context.Context, offset int64) error {
 			return v.Offset >= offset, nil
 		}
 	})
+}
+
+// confirmedUpTo is confirm without waiting.
+func (s *syncWrites) confirmedUpTo(offset int64) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return !s.allowed.Load() || s.mu.verdict.Offset >= offset
 }
 
 // settled waits until everything that is in the log now is confirmed.

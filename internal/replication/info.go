@@ -20,6 +20,9 @@ type ReplicaInfo struct {
 	Lag     time.Duration // since then; 0 if it is not online
 	// Node and Run are set for a replica of the same cluster.
 	Node, Run string
+	// Volatile is set by Copies: the replica has acknowledged nothing yet, or lacks the append-only file
+	// that its settings promise.
+	Volatile bool
 }
 
 // Replicas returns the connected replicas, in the order in which they came.

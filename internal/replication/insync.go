@@ -26,7 +26,15 @@ type InSync struct {
 	// DiskOnly reports whether this copy acknowledges only what its append-only file has on disk,
 	// because its next run is to continue with that.
 	DiskOnly func() bool
+	// NeedsFile reports whether this copy may be in sync only with a complete append-only file. May be nil.
+	NeedsFile func() bool
 }
+
+// ackVolatile is the word by which a replica marks an acknowledgement that no file backs, although its
+// settings promise one. Other servers ignore it.
+const ackVolatile = "RW-VOLATILE"
+
+func (i *InSync) needsFile() bool { return i != nil && i.NeedsFile != nil && i.NeedsFile() }
 
 func (i *InSync) diskOnly() bool { return i != nil && i.DiskOnly() }
 
@@ -77,7 +85,8 @@ func (r *Replication) Copies(dst []ReplicaInfo) []ReplicaInfo {
 			continue
 		}
 		dst = append(dst, ReplicaInfo{
-			Online: rc.state == stateOnline, Offset: rc.ackOffset, AckMono: rc.ackAt, Node: rc.hs.node, Run: rc.hs.run,
+			Online: rc.state == stateOnline, Offset: rc.lastAck, AckMono: rc.ackAt, Node: rc.hs.node, Run: rc.hs.run,
+			Volatile: !rc.durable,
 		})
 	}
 	return dst

@@ -57,6 +57,7 @@ func (pc *primaryConn) fullSync(id ID, offset int64) error {
 	if r.mu.upstream.link != pc.l {
 		return context.Canceled
 	}
+	r.fileOutdated.Store(true)
 	r.o.Log.Reset(offset)
 	r.o.Log.SetBacklog(true, r.settings().BacklogBytes)
 	r.mu.data.history = history{id: id, id2: noID, second: -1}

@@ -56,6 +56,10 @@ type replicaConn struct {
 	// Guarded by r.mu.
 	state     replicaState
 	ackOffset int64
+	// lastAck is the offset in the newest REPLCONF ACK, and durable says that it came without ackVolatile.
+	// ackOffset is also set by a sync, which says nothing of the replica's disk.
+	lastAck int64
+	durable bool
 	// syncedOffset is how much of the stream the replica's append-only file has on disk; -1: it has
 	// no such file.
 	syncedOffset int64
@@ -341,6 +345,7 @@ func (rc *replicaConn) handleAck(args [][]byte) {
 		return
 	}
 	rc.ackOffset = max(rc.ackOffset, offset)
+	rc.lastAck, rc.durable = max(rc.lastAck, offset), len(args) < 4 || string(args[3]) != ackVolatile
 	if len(args) > 4 && command.Is(args[3], "fack") {
 		if synced, err := strconv.ParseInt(string(args[4]), 10, 64); err == nil {
 			rc.syncedOffset = max(rc.syncedOffset, synced)

@@ -101,6 +101,7 @@ type Replication struct {
 
 	lastByteAt   atomic.Int64 // clock.Mono of the newest byte of a stream in sync, 0: never
 	loadDirectly atomic.Bool  // do not spool the next RDB to disk
+	fileOutdated atomic.Bool  // a full sync has replaced the data, and the append-only file has not noticed yet
 
 	// ack controls acknowledgements to the upstream besides the periodic ones.
 	ack struct {

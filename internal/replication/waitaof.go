@@ -74,6 +74,9 @@ func (r *Replication) syncedLocally(offset int64) int64 {
 // AOFSynced is called when more of the log is on disk, or when the append-only file was turned on
 // or off. It does not block for long, since the lock of the file may be held.
 func (r *Replication) AOFSynced() {
+	if _, on := r.o.AOF.Synced(); !on {
+		r.fileOutdated.Store(false)
+	}
 	if r.ack.due.Swap(false) {
 		wake(r.ack.wake)
 	}
@@ -93,9 +96,12 @@ func (r *Replication) AOFSynced() {
 // ack acknowledges what has been applied, and how much of it is on disk.
 func (st *stream) ack() error {
 	r := st.r
+	outdated := r.fileOutdated.Load()
 	words := []string{"REPLCONF", "ACK", strconv.FormatInt(r.acknowledged(), 10)}
-	if at, ok := r.o.AOF.Synced(); ok {
+	if at, ok := r.o.AOF.Synced(); ok && !outdated {
 		words = append(words, "FACK", strconv.FormatInt(at, 10))
+	} else if r.o.InSync.needsFile() {
+		words = append(words, ackVolatile, "1")
 	}
 	return st.send(words...)
 }

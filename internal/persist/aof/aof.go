@@ -129,6 +129,8 @@ type AOF struct {
 	rewriteBytes atomic.Int64 // size of all files after the last rewrite, or at start
 	rewriting    atomic.Bool  // a rewrite is running
 	rewrites     atomic.Int64 // successful ones
+	replaced     atomic.Bool  // the data set was replaced, and the new base is not complete yet
+	lastSynced   atomic.Int64 // synced when the state was last On
 
 	// files guards the manifest. Lock order: files -> mu.
 	files struct {
@@ -177,7 +179,14 @@ func (a *AOF) State() State            { return State(a.state.Load()) }
 
 // setStateLocked changes the state. REQUIRES: a.mu held.
 func (a *AOF) setStateLocked(s State) {
+	if a.State() == On {
+		a.lastSynced.Store(a.synced.Load())
+	}
 	a.state.Store(int32(s))
+	if s == On || s == Off {
+		a.replaced.Store(false)
+	}
+	a.wakeWaitersLocked()
 	a.notifyLocked()
 	if a.o.Changed != nil {
 		a.o.Changed(s, a.synced.Load())
@@ -194,8 +203,14 @@ func (a *AOF) Failure() error {
 }
 
 // Synced returns the log offset up to which effects are on disk. ok is false if the AOF is
-// not on. It takes no lock.
-func (a *AOF) Synced() (offset int64, ok bool) { return a.synced.Load(), a.State() == On }
+// not on. The offset then stays where it was: an increment without its base is of no use. It takes
+// no lock.
+func (a *AOF) Synced() (offset int64, ok bool) {
+	if offset = a.synced.Load(); a.State() == On {
+		return offset, true
+	}
+	return a.lastSynced.Load(), false
+}
 
 // AwaitSynced waits until the log is on disk up to offset. It returns an error if the AOF
 // is not on or ctx ends.
@@ -232,9 +247,12 @@ func (a *AOF) notifyLocked() {
 	}
 }
 
-// Behind reports whether writes must wait because the file is too far behind the log. It
-// costs two atomic loads.
-func (a *AOF) Behind() bool { return a.o.Log.Offset()-a.written.Load() > a.o.LagBytes }
+// Behind reports whether writes must wait because the file is too far behind the log. With Always they
+// also wait for the first base after a full sync: a replica that is promoted before could not keep
+// them. It costs three atomic loads.
+func (a *AOF) Behind() bool {
+	return a.o.Log.Offset()-a.written.Load() > a.o.LagBytes || a.replaced.Load() && a.o.Policy() == Always && a.Failure() == nil
+}
 
 // AwaitRoom calls wake once when the file has caught up or is closed. If that is so
 // already, it returns false and never calls wake. wake must not block.
@@ -258,8 +276,13 @@ func (a *AOF) wakeWaitersLocked() {
 	a.mu.waiters = nil
 }
 
-// Wake makes the writer check its settings.
+// Wake makes the writer, and the writes that wait, check the settings.
 func (a *AOF) Wake() {
+	if a.replaced.Load() {
+		a.mu.Lock()
+		a.wakeWaitersLocked()
+		a.mu.Unlock()
+	}
 	if w := a.writer.Load(); w != nil {
 		w.wakeUp()
 	}
@@ -327,7 +350,6 @@ func (a *AOF) Close() error {
 	err := a.Failure()
 	a.failure.Store(nil)
 	a.written.Store(math.MaxInt64)
-	a.wakeWaitersLocked()
 	a.o.Log.KeepActive(false)
 	a.setStateLocked(Off)
 	return err

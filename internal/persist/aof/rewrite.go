@@ -81,10 +81,8 @@ func (a *AOF) Rewrite(ctx context.Context, enable bool) (err error) {
 		return ErrBusy
 	}
 	defer a.rewriting.Store(false)
-	if err := a.makeDir(); err != nil {
-		return err
-	}
-	switch {
+	switch err = a.makeDir(); {
+	case err != nil:
 	case a.State() == On:
 		err = a.rewriteWhileOn(ctx)
 	case enable:
@@ -96,7 +94,18 @@ func (a *AOF) Rewrite(ctx context.Context, enable bool) (err error) {
 		a.rewrites.Add(1)
 		a.rewriteBytes.Store(a.olderBytes.Load() + a.currentBytes.Load())
 	}
+	a.failReplacement(err)
 	return err
+}
+
+// failReplacement makes writes fail instead of wait, if they wait for a base that the disk does not take.
+func (a *AOF) failReplacement(err error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if errors.As(err, new(*fs.PathError)) && a.replaced.Load() && a.o.Policy() == Always {
+		a.failure.Store(&err)
+		a.setStateLocked(Broken)
+	}
 }
 
 // rewriteWhileOn starts a new increment at the snapshot point and replaces the older files.

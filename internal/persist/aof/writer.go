@@ -547,6 +547,7 @@ func (w *writer) dropped(err error) {
 	defer a.mu.Unlock()
 	w.removeLocked(err)
 	if !w.mu.stopping {
+		a.replaced.Store(a.replaced.Load() || !w.mu.provisional)
 		a.setStateLocked(Broken)
 	}
 }

@@ -22,7 +22,17 @@ type Copy struct {
 	// Offset is what it has acknowledged, HeardAt the time of its last message.
 	Offset  int64
 	HeardAt int64
+	// Volatile: the settings of the replica promise an append-only file, and it has no complete one: after
+	// a full sync, or because its disk fails.
+	Volatile bool
 }
+
+// counts reports whether the acknowledgements of the copy count. This is the one place that decides it.
+//
+// Rule: a copy is in sync only if it holds everything acknowledged, as durably as the settings promise
+// (docs/durability.md). A copy that does not count cannot join the set. A member confirms nothing more,
+// so it falls behind and is removed before another write is acknowledged.
+func (c *Copy) counts() bool { return c.Online && !c.Volatile }
 
 // Confirmed is what the primary's replies depend on. It is zero if synchronous writes are not
 // allowed, or this run is not a primary.
@@ -193,8 +203,10 @@ func (m *Machine) track(now int64, s *topology.Shard, end int64, copies []Copy) 
 		if pr == nil {
 			continue
 		}
-		if c.Online {
+		if c.counts() {
 			pr.acked = max(pr.acked, min(c.Offset, end))
+		}
+		if c.Online {
 			pr.heardAt = max(pr.heardAt, c.HeardAt)
 		}
 	}
@@ -235,7 +247,7 @@ func find(copies []Copy, x topology.Member) *Copy {
 
 // mayJoin reports whether the log would take the copy into the set.
 func mayJoin(v *topology.View, s *topology.Shard, c *Copy) bool {
-	if c == nil || !c.Online || !slices.Contains(s.Replicas, c.Member.Node) {
+	if c == nil || !c.counts() || !slices.Contains(s.Replicas, c.Member.Node) {
 		return false
 	}
 	n := v.Node(c.Member.Node)

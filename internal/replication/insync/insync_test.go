@@ -220,6 +220,24 @@ func TestMinCopies(t *testing.T) {
 	}
 }
 
+// TestVolatileCopy: a copy without the file that its settings promise does not join the set. A member
+// that loses its file confirms nothing more, and leaves.
+func TestVolatileCopy(t *testing.T) {
+	s := newScript(t, 2)
+	volatile := func(offset int64) *script {
+		s.heard(1, offset).copies[0].Volatile = true
+		return s
+	}
+	if volatile(100).step(ms).is(100, false, 1); s.asked != nil {
+		t.Fatalf("proposed: %v", s.asked.Entry)
+	}
+	s.heard(1, 100).step(ms).commit().is(100, false, 2)
+	s.end = 200
+	volatile(200).step(ms).is(100, false, 2)
+	s.now += CopyTimeout(&s.v.Config)
+	volatile(200).step(ms).commit().is(200, false, 1)
+}
+
 func TestNotAllowed(t *testing.T) {
 	s := newScript(t, 2)
 	s.heard(1, 100).step(0).commit().is(100, false, 2)
