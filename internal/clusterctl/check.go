@@ -96,7 +96,10 @@ func (r *Report) reportLosses(now time.Time, st *State, info map[string]string) 
 		if n := st.Node(loss["node"]); n != nil {
 			name = n.Addr
 		}
-		how := "came back without data"
+		how, what := "came back without data", "about "+Count(number(loss["keys"]), "key")
+		if loss["behind"] == "true" {
+			how, what = "took over with older data", "acknowledged writes"
+		}
 		report := r.errorf
 		if now.Sub(at) > lossErrorAge {
 			report = r.warnf
@@ -107,7 +110,7 @@ func (r *Report) reportLosses(now time.Time, st *State, info map[string]string) 
 		if loss["accepted"] == "true" {
 			how, report = how+" (accepted)", r.warnf
 		}
-		report(name, "%s at %s: %s lost about %s", how, at.UTC().Format(time.DateTime+"Z"), Count(number(loss["slots"]), "slot"), Count(number(loss["keys"]), "key"))
+		report(name, "%s at %s: %s lost %s", how, at.UTC().Format(time.DateTime+"Z"), Count(number(loss["slots"]), "slot"), what)
 	}
 }
 
@@ -151,7 +154,7 @@ func Inspect(ctx context.Context, c *Conns, seed string) (*Report, error) {
 	}
 	covered := st.Covered()
 	for _, n := range st.Down() {
-		r.errorf(n.Addr, "is the primary of a shard that is down: %d slots are not served (%s)", n.Slots.Len(), abbreviate(n.Slots.String()))
+		r.errorf(n.Addr, "is the primary of a shard that is down: %d slots are not served (%s)%s", n.Slots.Len(), abbreviate(n.Slots.String()), downReason(info, n.ID))
 	}
 	if covered.Len() < slots.Count {
 		missing := slots.All()
@@ -180,6 +183,17 @@ func Inspect(ctx context.Context, c *Conns, seed string) (*Report, error) {
 		}
 	}
 	return r, nil
+}
+
+// downReason returns ": " and why no copy replaces the primary id, or "" if CLUSTER INFO does not say.
+func downReason(info map[string]string, id string) string {
+	for i := range number(info["redwing_shards_down"]) {
+		name := fmt.Sprintf("redwing_down%d", i)
+		if why := info[name+"_reason"]; why != "" && strings.EqualFold(parsePairs(info[name])["node"], id) {
+			return ": " + why
+		}
+	}
+	return ""
 }
 
 // errNoQuorum is returned when a node hears no majority of the voters.

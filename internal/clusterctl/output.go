@@ -42,7 +42,7 @@ func PrintStatus(w io.Writer, s *Status) error {
 		if !slices.Contains(s.Down, n.Addr) {
 			continue
 		}
-		if _, err := fmt.Fprintf(w, "DOWN: the %d slots of %s are not served\n", n.Slots, n.Addr); err != nil {
+		if _, err := fmt.Fprintf(w, "DOWN: the %d slots of %s are not served%s\n", n.Slots, n.Addr, downReason(s.info, n.ID)); err != nil {
 			return err
 		}
 	}

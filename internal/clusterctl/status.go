@@ -83,8 +83,9 @@ type Status struct {
 	Protocol *int64       `json:"protocol_version"`
 	Nodes    []NodeStatus `json:"nodes"`
 
-	upgrade string // what remains to be done of an upgrade
-	isNew   bool   // the node that was asked is in no cluster yet
+	info    map[string]string // CLUSTER INFO of the node that was asked
+	upgrade string            // what remains to be done of an upgrade
+	isNew   bool              // the node that was asked is in no cluster yet
 }
 
 // ReadStatus reads the topology from the node at seed, and the figures of each member.
@@ -99,7 +100,7 @@ func ReadStatus(ctx context.Context, c *Conns, seed string) (*Status, error) {
 	}
 	out := &Status{
 		State: info["cluster_state"], Quorum: !lacksQuorum(info), Covered: st.covered(info), Epoch: uint64(number(info["cluster_current_epoch"])),
-		Down: addrsOf(st.Down()), isNew: errors.Is(quorumError(info), errNoCluster),
+		Down: addrsOf(st.Down()), info: info, isNew: errors.Is(quorumError(info), errNoCluster),
 	}
 	st.Nodes = st.byShard()
 	st.putFirst(st.Down())

@@ -156,6 +156,18 @@ func (l *Log) AppendControl(args ...[]byte) int64 {
 	return l.publishAndUnlock(nil)
 }
 
+// CountUnlogged advances the offset of a log that is not active by one byte, for writes that it has not
+// seen. So of two files of one primary, the one with more writes always has the higher offset. It
+// returns the new offset, or 0 if the log is active.
+func (l *Log) CountUnlogged() int64 {
+	l.mu.Lock()
+	if l.active.Load() {
+		l.mu.Unlock()
+		return 0
+	}
+	return l.skipAndUnlock(1)
+}
+
 // AppendRaw writes a part of the primary's stream verbatim, so that both nodes have the same
 // offsets. b.Entries say which parts of b.Buf change which slots. They may be missing if
 // WantsEntries returns false. The next Append selects its database again. REQUIRES: the shards

@@ -76,6 +76,7 @@ type Keyspace struct {
 	sink      Sink
 	onField   func() // see OnFieldExpiry; may be nil
 	limits    atomic.Pointer[Limits]
+	nextWrite atomic.Pointer[chan<- struct{}] // see SignalNextWrite
 
 	counted     arena.Account // about UsedMemory plus what CountBytes has added
 	headerBytes atomic.Int64  // of all spaces
@@ -83,6 +84,7 @@ type Keyspace struct {
 	defrag      defrag
 
 	freeWaiters   atomic.Int32 // waits of WhenFreed that are not over
+	dropped       atomic.Int64 // see NoteDropped
 	expired       atomic.Int64 // keys deleted because they had expired
 	expiredFields atomic.Int64 // fields deleted because they had expired
 	expireNanos   atomic.Int64 // see Stats
@@ -255,11 +257,35 @@ func (k *Keyspace) SlotStaged(s slots.Slot) (n int) {
 }
 
 // NoteChanges counts n changes of keys or elements that a command has made in slot.
-func (k *Keyspace) NoteChanges(s slots.Slot, n int64) { k.shards[k.ShardOf(s)].changes.Add(n) }
+func (k *Keyspace) NoteChanges(s slots.Slot, n int64) {
+	k.shards[k.ShardOf(s)].changes.Add(n)
+	if k.nextWrite.Load() != nil {
+		k.signalWrite()
+	}
+}
 
-// Changes returns the sum of what NoteChanges has counted. It needs no lock. With all
+// SignalNextWrite makes the next NoteChanges send on ch, unless that would block.
+func (k *Keyspace) SignalNextWrite(ch chan<- struct{}) { k.nextWrite.Store(&ch) }
+
+func (k *Keyspace) signalWrite() {
+	if ch := k.nextWrite.Swap(nil); ch != nil {
+		select {
+		case *ch <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// NoteDropped counts n keys that were dropped because their slots belong to another cluster shard.
+// They are changes, but no writes: a file that still has these keys lacks nothing.
+func (k *Keyspace) NoteDropped(n int64) { k.dropped.Add(n) }
+
+// Changes returns the sum of what NoteChanges and NoteDropped have counted. It needs no lock. With all
 // shards locked, as in AtPoint, the sum belongs exactly to the current data.
-func (k *Keyspace) Changes() (n int64) {
+func (k *Keyspace) Changes() int64 { return k.Writes() + k.dropped.Load() }
+
+// Writes is Changes without NoteDropped.
+func (k *Keyspace) Writes() (n int64) {
 	for i := range k.shards {
 		n += k.shards[i].changes.Load()
 	}

@@ -38,7 +38,8 @@ const (
 func (d *Driver) renew(v *topology.View, voters []topology.NodeID, a *Renewal, r *Released, ask []topology.NodeID) {
 	switch {
 	case a != nil:
-		a.Offset = d.o.Local.Progress().Offset
+		p := d.o.Local.Progress()
+		a.Offset, a.Watermark = p.Offset, p.Watermark
 		body := encode(a)
 		for _, to := range ask {
 			d.sendRenewal(to, a, body)
@@ -352,7 +353,7 @@ func (d *Driver) handover(to topology.NodeID, a handoverRequest) error {
 	if err != nil {
 		return err
 	}
-	report, err := d.awaitCopy(ctx, to, s.ID, offset)
+	report, err := d.awaitCopy(ctx, to, s, offset)
 	if err != nil {
 		d.o.Local.ResumeWrites()
 		return err
@@ -372,13 +373,13 @@ func (d *Driver) handover(to topology.NodeID, a handoverRequest) error {
 }
 
 // awaitCopy waits until the replica has reached offset, and returns what it says then.
-func (d *Driver) awaitCopy(ctx context.Context, to topology.NodeID, shard topology.ShardID, offset int64) (Report, error) {
+func (d *Driver) awaitCopy(ctx context.Context, to topology.NodeID, s *topology.Shard, offset int64) (Report, error) {
 	for {
-		r, err := d.copyReport(ctx, to, reportRequest{shard, offset, 500})
+		r, err := d.copyReport(ctx, to, reportRequest{s.ID, offset, 500})
 		if err != nil {
 			return r, fmt.Errorf("%w: %w", ErrNotCaughtUp, err)
 		}
-		if r.Progress.Offset >= offset && !r.Progress.FullSync {
+		if r.Progress.reached(Position{s.Term, offset}) {
 			return r, nil
 		}
 		if ctx.Err() != nil {

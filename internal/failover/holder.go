@@ -73,6 +73,8 @@ type Renewal struct {
 	// Offset is the primary's replication offset, which Driver adds. From it the leader
 	// estimates what a failover loses.
 	Offset int64 `json:"offset"`
+	// Watermark is Progress.Watermark, which Driver adds.
+	Watermark *Watermark `json:"watermark,omitempty"`
 }
 
 // NewHolder returns the Holder of one run of a node.

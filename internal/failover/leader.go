@@ -343,8 +343,8 @@ func (l *Leader) Force(now int64, f Forced) ([]Action, error) {
 // Report takes the report of a copy.
 func (l *Leader) Report(now int64, r Report) []Action {
 	s := l.view.ShardByID(r.Shard)
-	if s == nil || !s.Has(r.Node) || r.Progress.Loading {
-		return nil // wait for a copy that is still loading, as for one that has not answered
+	if s == nil || !s.Has(r.Node) {
+		return nil
 	}
 	m := l.machine(s)
 	if m.state != Confirm {
@@ -397,15 +397,13 @@ func (l *Leader) step(now int64, s *topology.Shard) []Action {
 	}
 	for _, r := range l.voterReports {
 		if p, ok := r.promises[s.ID]; ok && p.term == s.Term && p.Given {
-			if !m.heard.Given || p.Offset >= m.heard.Offset {
-				m.heard = p.PromiseState
-			}
+			m.hear(p.PromiseState)
 		}
 	}
 	f := &facts{
 		shard: s, suspect: ev.suspecting > 0, confirmed: l.isMajority(ev.suspecting), restarted: restarted,
 		silent: ev.silent, how: "silent", leaseExpired: l.leaseExpired(now, s), deposed: l.deposed(s),
-		rule: rule{l.view.Config.InSyncOnly(), l.view.InSyncLost(s)},
+		rule: rule{l.view.Config.InSyncOnly(), l.view.InSyncLost(s), l.view.AtLeast(topology.Version2)},
 	}
 	// A new primary has the time of one lease to ask for its first. Otherwise old suspicions
 	// against its process could depose it at once.

@@ -48,9 +48,11 @@ type machine struct {
 	heard           PromiseState // the newest renewal that the voters know
 	reports         map[topology.NodeID]Report
 	reportsAskedAt  int64 // when reports were last requested; 0: not yet
+	absentAskedAt   int64 // when they were last requested from suspected copies, too
 	collectingSince int64 // since when reports are collected; 0: they are not
 	entry           topology.Promote
-	waitLogged      bool // EventNoCopy has been logged
+	waitText        string // of the last EventNoCopy; empty: there was none
+	waitLoggedAt    int64
 	proposals       uint64
 }
 
@@ -94,7 +96,7 @@ func (m *machine) setState(to State) {
 // reset returns to Follow and drops what was collected since the suspicion.
 func (m *machine) reset() {
 	m.setState(Follow)
-	m.suspectedAt, m.reportsAskedAt, m.collectingSince, m.waitLogged, m.forced, m.deposing = 0, 0, 0, false, nil, false
+	m.suspectedAt, m.reportsAskedAt, m.collectingSince, m.waitText, m.forced, m.deposing = 0, 0, 0, "", nil, false
 	m.phases, m.cause, m.reports = noPhases, "", nil
 }
 
@@ -116,7 +118,7 @@ func (m *machine) step(now int64, t *Timing, f *facts) (out []Action) {
 	mode := topology.PromoteAuto
 	switch {
 	case m.forced != nil:
-		return m.stepForced(now, f)
+		return m.stepForced(now, t, f)
 	case m.release != nil:
 		m.cause = "released"
 		if !m.release.Leaving {
@@ -128,7 +130,7 @@ func (m *machine) step(now int64, t *Timing, f *facts) (out []Action) {
 		m.cause = f.how
 	case !f.suspect:
 		kind := EventRecovered
-		if m.waitLogged {
+		if m.waitText != "" {
 			kind = EventWaitEnded
 		}
 		m.reset()
@@ -146,6 +148,16 @@ func (m *machine) step(now int64, t *Timing, f *facts) (out []Action) {
 	return append(out, m.decide(now, t, f, mode)...)
 }
 
+// hear takes what a voter knows of the primary's renewals.
+func (m *machine) hear(p PromiseState) {
+	if w := m.heard.Watermark; w != nil && (p.Watermark == nil || p.Watermark.Position.Compare(w.Position) < 0) {
+		p.Watermark = w
+	}
+	if !m.heard.Given || p.Offset >= m.heard.Offset {
+		m.heard = p
+	}
+}
+
 func setOnce(phase *int64, at int64) {
 	if *phase < 0 {
 		*phase = at
@@ -154,7 +166,7 @@ func setOnce(phase *int64, at int64) {
 
 // stepForced carries out FORCE, which waits until the lease has expired, and TAKEOVER,
 // which does not. In both cases the primary gets no promises any more.
-func (m *machine) stepForced(now int64, f *facts) []Action {
+func (m *machine) stepForced(now int64, t *Timing, f *facts) []Action {
 	setOnce(&m.phases.Confirmed, now-m.suspectedAt)
 	m.deposing = true
 	if m.forced.Mode != topology.PromoteTakeover {
@@ -169,7 +181,11 @@ func (m *machine) stepForced(now int64, f *facts) []Action {
 			if f.rule.inSyncOnly && m.forced.Mode != topology.PromoteTakeover && !c.inSync {
 				break
 			}
-			return m.propose(now, c, m.forced.Mode, -1)
+			e := topology.Promote{Mode: m.forced.Mode, Lost: -1, Empty: m.forced.Empty && !f.shard.Slots.Empty()}
+			if el := m.election(now, t, f); c.report != nil { // the shard was waiting, and the order ends that
+				e.Empty, e.Behind = el.loss(c)
+			}
+			return m.propose(now, c, e)
 		}
 	}
 	note := LogEvent{m.event(EventNoCopy, m.forced.Candidate, "the ordered candidate may not take over")}
@@ -177,10 +193,26 @@ func (m *machine) stepForced(now int64, f *facts) []Action {
 	return []Action{note}
 }
 
-// decide asks the copies for reports and proposes the best copy once enough have answered.
-// If a copy in sync has reported, the others get little time to report. An older or empty
-// copy is promoted only when every other copy has reported or is dead, so an empty node
-// never wins because it was first.
+// election adds the reports to the copies of f, and returns the input of the choice.
+func (m *machine) election(now int64, t *Timing, f *facts) *election {
+	for i := range f.copies {
+		c := &f.copies[i]
+		c.eligible = c.node.ID != f.shard.Primary || c.node.Run != f.shard.PrimaryRun ||
+			m.release != nil && !m.release.Leaving
+		switch r, ok := m.reports[c.node.ID]; {
+		case !ok || m.collectingSince == 0 || r.at < m.collectingSince:
+		case r.Progress.Loading || r.Run != c.node.Run:
+			c.starting = now-r.at < t.NodeTimeout
+		case c.eligible:
+			c.report = &r
+		}
+	}
+	return &election{
+		t: t, shard: f.shard, copies: f.copies, rule: f.rule, heard: m.heard.Watermark, silent: f.silent, waited: now - m.collectingSince,
+	}
+}
+
+// decide asks the copies for reports, and proposes the best copy once no other is awaited.
 func (m *machine) decide(now int64, t *Timing, f *facts, mode topology.PromoteMode) (out []Action) {
 	if m.collectingSince == 0 {
 		m.collectingSince, m.reportsAskedAt = now, 0
@@ -190,56 +222,44 @@ func (m *machine) decide(now int64, t *Timing, f *facts, mode topology.PromoteMo
 			m.reports[r.Node] = r
 		}
 	}
-	for i := range f.copies {
-		c := &f.copies[i]
-		c.eligible = c.node.ID != f.shard.Primary || c.node.Run != f.shard.PrimaryRun ||
-			m.release != nil && !m.release.Leaving
-		if r, ok := m.reports[c.node.ID]; ok && r.Run == c.node.Run && r.at >= m.collectingSince {
-			c.report = &r
-		}
-	}
-	pick := choose(t, f.shard, f.copies, f.rule, f.silent, now-m.collectingSince)
-	waitedEnough := now-m.collectingSince >= t.ReportWait
-	ready := pick.best != nil && (pick.missing == 0 || pick.class == classInSync && waitedEnough)
+	el := m.election(now, t, f)
+	pick := el.choose()
+	waitedEnough := el.waited >= t.ReportWait
+	ready := pick.best != nil && len(pick.missing) == 0 && pick.barred == nil
 	askEvery := 2 * t.Heartbeat
 	if m.release != nil && !m.release.Leaving {
 		// The primary is alive and has all data. It goes on in a new term only if no
 		// replica catches up in time.
 		if c := m.successor(f); c != nil {
-			pick, ready = choice{best: c, class: classInSync}, true
+			pick, ready = choice{best: c, class: classCurrent}, true
 		} else if !waitedEnough {
 			ready, askEvery = false, t.Heartbeat
 		}
 	}
 	if ready && (f.deposed || m.release != nil) { // who has released serves no more in this term
-		return m.propose(now, pick.best, mode, m.estimateLoss(t, f, pick))
+		e := topology.Promote{Mode: mode, Lost: m.estimateLoss(t, f, pick), SetVoid: pick.setVoid}
+		e.Empty, e.Behind = el.loss(pick.best)
+		return m.propose(now, pick.best, e)
 	}
 	// If the candidate is lost, the primary may renew again. New reports get some time.
 	m.deposing = ready || m.deposing && !waitedEnough
 	if m.reportsAskedAt == 0 || now-m.reportsAskedAt >= askEvery {
 		m.reportsAskedAt = now
-		out = append(out, AskReports{m.shard, m.term, reachableIDs(f.copies)})
+		// A node that is loading its files has not announced its new run, so the voters suspect it.
+		// Calls to silent nodes take long, and are made rarely.
+		absent := waitedEnough && !ready && now-m.absentAskedAt >= t.NodeTimeout/3
+		if absent {
+			m.absentAskedAt = now
+		}
+		out = append(out, AskReports{m.shard, m.term, copiesToAsk(f.copies, absent)})
 	}
-	if node, text := waitReason(f, pick); text != "" && !m.waitLogged && now-m.collectingSince > t.NodeTimeout {
-		m.waitLogged = true
-		out = append(out, LogEvent{m.event(EventNoCopy, node, text)})
+	if !ready && now-max(m.collectingSince, m.waitLoggedAt) > t.NodeTimeout {
+		if node, text := el.waitReason(pick); text != m.waitText {
+			m.waitText, m.waitLoggedAt = text, now
+			out = append(out, LogEvent{m.event(EventNoCopy, node, text)})
+		}
 	}
 	return out
-}
-
-// waitReason says why no copy is promoted yet, and names the best one so far.
-func waitReason(f *facts, pick choice) (best topology.NodeID, text string) {
-	switch {
-	case pick.best == nil:
-		return "", "no copy of the shard can take over; it waits"
-	case f.rule.inSyncOnly && f.rule.inSyncLost && inSyncReportMissing(f.copies):
-		return "", "no run of the in-sync set lives; it waits until every node of the set has come back, or for CLUSTER FAILOVER TAKEOVER"
-	case pick.class == classEmpty:
-		return pick.best.node.ID, "only an empty copy is there; it waits for the others, or for CLUSTER FORGET of them"
-	case pick.missing > 0 && fromDisk(pick.best):
-		return pick.best.node.ID, "the newest copy that has answered comes from its disk; it waits for the others, or for CLUSTER FORGET of them"
-	}
-	return "", ""
 }
 
 // successor returns a copy that has all data of the primary that released the shard: the
@@ -248,19 +268,20 @@ func (m *machine) successor(f *facts) *copyState {
 	for i := range f.copies {
 		c := &f.copies[i]
 		named := c.node.ID == m.release.Candidate || m.release.Candidate == ""
-		if named && c.node.ID != f.shard.Primary && c.report != nil && !c.report.Progress.FullSync &&
-			c.report.Progress.Offset >= m.release.Offset && (!f.rule.inSyncOnly || c.inSync) {
+		if named && c.node.ID != f.shard.Primary && c.report != nil &&
+			c.report.Progress.reached(Position{m.term, m.release.Offset}) && (!f.rule.inSyncOnly || c.inSync) {
 			return c
 		}
 	}
 	return nil
 }
 
-func reachableIDs(copies []copyState) []topology.NodeID {
+// copiesToAsk returns the copies that answer, and with absent also those that are silent.
+func copiesToAsk(copies []copyState, absent bool) []topology.NodeID {
 	var out []topology.NodeID
 	for i := range copies {
-		if copies[i].eligible && !copies[i].suspected {
-			out = append(out, copies[i].node.ID)
+		if c := &copies[i]; c.eligible && !c.suspected || absent && !c.dead {
+			out = append(out, c.node.ID)
 		}
 	}
 	return out
@@ -284,21 +305,14 @@ func (m *machine) estimateLoss(t *Timing, f *facts, pick choice) int64 {
 	return -1
 }
 
-// propose proposes c.
-func (m *machine) propose(now int64, c *copyState, mode topology.PromoteMode, lost int64) []Action {
+// propose proposes c. e has the mode and the fields about losses.
+func (m *machine) propose(now int64, c *copyState, e topology.Promote) []Action {
 	m.proposals++
-	m.entry = topology.Promote{
-		Shard: m.shard, Term: m.term, Candidate: c.node.ID, Run: c.node.Run,
-		Mode: mode, Cause: m.cause, Lost: lost,
-	}
+	e.Shard, e.Term, e.Candidate, e.Run, e.Cause = m.shard, m.term, c.node.ID, c.node.Run, m.cause
 	if c.report != nil {
-		p := &c.report.Progress
-		m.entry.CandidateTerm, m.entry.Offset = p.Term, p.Offset
-		m.entry.Empty = p.empty(m.term)
+		e.CandidateTerm, e.Offset = c.report.Progress.Term, c.report.Progress.Offset
 	}
-	if m.forced != nil {
-		m.entry.Empty = m.forced.Empty
-	}
+	m.entry = e
 	m.phases.Proposed = now - m.suspectedAt
 	m.setState(Propose)
 	m.deposing = true

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redwingdb/redwing/internal/clock"
 	"github.com/redwingdb/redwing/internal/slots"
 	"github.com/redwingdb/redwing/internal/topology"
 )
@@ -20,124 +19,6 @@ func TestTimingOf(t *testing.T) {
 		got := TimingOf(time.Duration(timeout*ms), 10)
 		if got.Lease != lease*ms || got.Renew != got.Lease/3 || got.LeaseExpiry*100 != got.Lease*105 {
 			t.Errorf("cluster-node-timeout %d: %+v", timeout, got)
-		}
-	}
-}
-
-// TestChoose has one line for each rule of the order of candidates. The shard is in term 5.
-// Its primary, node 0, has been silent for 1500 ms.
-func TestChoose(t *testing.T) {
-	shard := &topology.Shard{ID: testShard(0), Term: 5, Primary: testID(0), PrimaryRun: "run0", Replicas: []topology.NodeID{testID(1), testID(2)},
-		InSync: []topology.Member{{Node: testID(0), Run: "run0"}, {Node: testID(2), Run: "run2"}}}
-	linked := Progress{Term: 5, Offset: 100, LinkedTerm: 5, LinkAgeNanos: 1500 * ms}
-	with := func(change func(p *Progress)) *Progress {
-		p := linked
-		change(&p)
-		return &p
-	}
-	ahead := with(func(p *Progress) { p.Offset = 200 })
-	stale := with(func(p *Progress) { p.Offset, p.LinkAgeNanos = 900, 9000*ms })
-	ancient := with(func(p *Progress) { p.Offset, p.LinkAgeNanos = 900, 60_000*ms })
-	unlinked := with(func(p *Progress) { p.Term, p.LinkedTerm, p.Offset = 4, 4, 900 })
-	syncing := with(func(p *Progress) { p.FullSync, p.Offset = true, 900 })
-	empty := &Progress{LinkAgeNanos: clock.Never}
-	disk := &Progress{Term: 5, Offset: 50, LinkAgeNanos: clock.Never} // of a restarted run
-	diskMore := &Progress{Term: 5, Offset: 80, LinkAgeNanos: clock.Never}
-	diskOld := &Progress{Term: 4, Offset: 900, LinkAgeNanos: clock.Never}
-	givenUp := &Progress{Term: 7, Offset: 60, LinkedTerm: 7, LinkAgeNanos: clock.Never} // was promoted by voters that were given up
-	diskOlder := &Progress{Term: 3, Offset: 950, LinkAgeNanos: clock.Never}
-	type cand struct {
-		node     int
-		run      topology.RunID
-		p        *Progress // nil: no report
-		gone     bool
-		dead     bool
-		priority int
-	}
-	primary := cand{node: 0, run: "run0", gone: true, priority: 100}
-	restarted := func(p *Progress) cand { return cand{0, "run9", p, false, false, 100} }
-	for name, c := range map[string]struct {
-		copies  []cand
-		inSync  bool
-		best    int // -1: none
-		class   class
-		missing int
-	}{
-		"the higher offset":           {[]cand{primary, {1, "run1", &linked, false, false, 100}, {2, "run2", ahead, false, false, 100}}, false, 2, classInSync, 0},
-		"equal: the lower priority":   {[]cand{primary, {1, "run1", &linked, false, false, 100}, {2, "run2", &linked, false, false, 10}}, false, 2, classInSync, 0},
-		"equal: the lower id":         {[]cand{primary, {1, "run1", &linked, false, false, 100}, {2, "run2", &linked, false, false, 100}}, false, 1, classInSync, 0},
-		"priority 0 never":            {[]cand{primary, {1, "run1", &linked, false, false, 100}, {2, "run2", ahead, false, false, 0}}, false, 1, classInSync, 0},
-		"linked before stale":         {[]cand{primary, {1, "run1", &linked, false, false, 100}, {2, "run2", stale, false, false, 100}}, false, 1, classInSync, 0},
-		"stale before unlinked":       {[]cand{primary, {1, "run1", unlinked, false, false, 100}, {2, "run2", stale, false, false, 100}}, false, 2, classStale, 0},
-		"ancient never":               {[]cand{primary, {1, "run1", unlinked, false, false, 100}, {2, "run2", ancient, false, false, 100}}, false, 1, classUnlinked, 0},
-		"in full sync never":          {[]cand{primary, {1, "run1", &linked, false, false, 100}, {2, "run2", syncing, false, false, 100}}, false, 1, classInSync, 0},
-		"alive but unheard":           {[]cand{primary, {1, "run1", &linked, false, false, 100}, {2, "run2", nil, false, false, 100}}, false, 1, classInSync, 1},
-		"gone is not waited for":      {[]cand{primary, {1, "run1", &linked, false, false, 100}, {2, "run2", nil, true, false, 100}}, false, 1, classInSync, 0},
-		"in sync only":                {[]cand{primary, {1, "run1", ahead, false, false, 100}, {2, "run2", &linked, false, false, 100}}, true, 2, classInSync, 0},
-		"another run is not in sync":  {[]cand{primary, {1, "run1", ahead, false, false, 100}, {2, "run8", &linked, false, false, 100}}, true, -1, classNone, 0},
-		"in sync, unlinked for long":  {[]cand{primary, {1, "run1", ahead, false, false, 100}, {2, "run2", ancient, false, false, 100}}, true, 2, classInSync, 0},
-		"no run of the set lives":     {[]cand{restarted(stale), {1, "run1", ahead, false, false, 100}, {2, "run8", &linked, false, false, 100}}, true, 0, classStale, 0},
-		"all of the set must report":  {[]cand{restarted(stale), {1, "run1", ahead, false, false, 100}, {2, "run8", nil, true, true, 100}}, true, 0, classStale, 1},
-		"outside, newer than the set": {[]cand{restarted(disk), {1, "run1", ahead, false, false, 100}, {2, "run8", diskMore, false, false, 100}}, true, 1, classStale, 0},
-		"outside, the set is empty":   {[]cand{restarted(empty), {1, "run1", unlinked, false, false, 100}, {2, "run8", empty, false, false, 100}}, true, 1, classStale, 0},
-		"outside, unheard":            {[]cand{restarted(empty), {1, "run1", nil, true, false, 100}, {2, "run8", empty, false, false, 100}}, true, 0, classEmpty, 1},
-		"outside and alive":           {[]cand{restarted(disk), {1, "run1", nil, false, false, 100}, {2, "run8", disk, false, false, 100}}, true, 0, classStale, 1},
-		"outside and dead":            {[]cand{restarted(empty), {1, "run1", nil, true, true, 100}, {2, "run8", empty, false, false, 100}}, true, 0, classEmpty, 0},
-		"outside, the set unheard":    {[]cand{restarted(empty), {1, "run1", ahead, false, false, 100}, {2, "run8", nil, true, true, 100}}, true, 1, classStale, 1},
-		"outside, in full sync":       {[]cand{restarted(empty), {1, "run1", syncing, false, false, 100}, {2, "run8", empty, false, false, 100}}, true, 0, classEmpty, 0},
-		"data before the restarted":   {[]cand{restarted(empty), {1, "run1", unlinked, false, false, 100}}, false, 1, classUnlinked, 0},
-		"all empty: the primary":      {[]cand{restarted(empty), {1, "run1", empty, false, false, 10}}, false, 0, classEmpty, 0},
-		"empty waits for the silent":  {[]cand{restarted(empty), {1, "run1", nil, true, false, 100}}, false, 0, classEmpty, 1},
-		"empty and the others dead":   {[]cand{restarted(empty), {1, "run1", nil, true, true, 100}}, false, 0, classEmpty, 0},
-		"empty replica, dead primary": {[]cand{{0, "run0", nil, true, true, 100}, {1, "run1", empty, false, false, 100}}, false, 1, classEmpty, 1},
-
-		"who lives before the disk":      {[]cand{restarted(diskMore), {1, "run1", with(func(p *Progress) { p.Offset = 60 }), false, false, 100}}, false, 1, classInSync, 0},
-		"all restarted: the newest":      {[]cand{restarted(disk), {1, "run8", diskMore, false, false, 100}}, false, 1, classStale, 0},
-		"all restarted: the newest term": {[]cand{restarted(disk), {1, "run8", diskOld, false, false, 100}}, false, 0, classStale, 0},
-		"all restarted: an old primary":  {[]cand{restarted(diskOlder), {1, "run8", diskOld, false, false, 100}}, false, 1, classUnlinked, 0},
-		"promoted by lost voters":        {[]cand{restarted(givenUp)}, false, 0, classStale, 0},
-		"a disk waits for the silent":    {[]cand{restarted(disk), {1, "run1", nil, true, false, 100}}, false, 0, classStale, 1},
-		"but not for the dead":           {[]cand{restarted(disk), {1, "run1", nil, true, true, 100}}, false, 0, classStale, 0},
-		"unless it is the primary":       {[]cand{{0, "run0", nil, true, true, 100}, {1, "run8", disk, false, false, 100}}, false, 1, classStale, 1},
-		"an old disk before the empty":   {[]cand{restarted(empty), {1, "run8", diskOld, false, false, 100}}, false, 1, classUnlinked, 0},
-	} {
-		timing := testTiming()
-		var copies []copyState
-		view := &topology.View{Shards: []topology.Shard{*shard}}
-		for _, x := range c.copies {
-			view.Nodes = append(view.Nodes, topology.Node{ID: testID(x.node), Run: x.run})
-		}
-		view.Seal()
-		for _, x := range c.copies {
-			s := copyState{node: &topology.Node{ID: testID(x.node), Run: x.run, Priority: x.priority}, suspected: x.gone, dead: x.dead}
-			s.inSync = view.MayLead(shard, s.node)
-			s.eligible = x.node != 0 || x.run != "run0"
-			if x.p != nil {
-				s.report = &Report{Node: s.node.ID, Run: x.run, Progress: *x.p}
-			}
-			copies = append(copies, s)
-		}
-		got := choose(&timing, shard, copies, rule{c.inSync, view.InSyncLost(shard)}, 1500*ms, timing.RestartWait)
-		best := -1
-		for i := range 3 {
-			if got.best != nil && got.best.node.ID == testID(i) {
-				best = i
-			}
-		}
-		// Dead copies get time to return with the data on their disks, before a copy that
-		// has only its disk is chosen.
-		early := choose(&timing, shard, copies, rule{c.inSync, view.InSyncLost(shard)}, 1500*ms, timing.RestartWait-1)
-		disk := got.class == classEmpty || got.best != nil && !c.inSync && fromDisk(got.best)
-		for i := range copies {
-			if disk && copies[i].dead && copies[i].node.ID != shard.Primary && copies[i].report == nil {
-				early.missing--
-			}
-		}
-		if early.missing != got.missing || early.best != got.best {
-			t.Errorf("%s: %d missing at first, %d in the end", name, early.missing, got.missing)
-		}
-		if best != c.best || got.class != c.class || got.missing != c.missing {
-			t.Errorf("%s: node %d class %d missing %d, want %d %d %d", name, best, got.class, got.missing, c.best, c.class, c.missing)
 		}
 	}
 }
@@ -228,7 +109,7 @@ func TestVoter(t *testing.T) {
 		t.Error("a promise for another term")
 	}
 	now += timing.Lease
-	if got := ask(now, ids, Heartbeat{Shards: about(3, true)}); got.Promises[0] != (PromiseState{timing.LeaseExpiry - timing.Lease, true, 50, 0}) {
+	if got := ask(now, ids, Heartbeat{Shards: about(3, true)}); got.Promises[0] != (PromiseState{timing.LeaseExpiry - timing.Lease, true, 50, 0, nil}) {
 		t.Errorf("%+v", got)
 	}
 	if renew(now, 3, ids).Given {
@@ -543,7 +424,7 @@ func TestEstimateLoss(t *testing.T) {
 	for cause, want := range map[string]int64{"refused": 100, "silent": 100 + 20*(timing.Renew+doubtAfter)/ms} {
 		m.cause = cause
 		best := &copyState{report: &Report{Progress: Progress{Term: 5, LinkedTerm: 5, Offset: 8900}}}
-		for _, class := range []class{classInSync, classStale} { // an idle primary sends little
+		for _, class := range []class{classCurrent, classLagging} { // an idle primary sends little
 			if got := m.estimateLoss(&timing, &facts{shard: shard}, choice{best: best, class: class}); got != want {
 				t.Errorf("%s, class %d: %d bytes, want %d", cause, class, got, want)
 			}

@@ -44,6 +44,7 @@ type promise struct {
 	until     int64
 	offset    int64
 	perSecond int64
+	watermark *Watermark
 }
 
 // Electorate identifies a set of voters. Promises count together only if they were given by
@@ -116,6 +117,8 @@ type PromiseState struct {
 	// second it had grown since the one before.
 	Offset    int64 `json:"offset,omitempty"`
 	PerSecond int64 `json:"perSecond,omitempty"`
+	// Watermark is the one in the last renewal.
+	Watermark *Watermark `json:"watermark,omitempty"`
 }
 
 // NewVoter returns the Voter of a run that starts.
@@ -145,6 +148,9 @@ func (v *Voter) Renew(now int64, view *topology.View, voters []topology.NodeID, 
 		return Promise{}
 	}
 	p := promise{term: s.Term, until: now + v.t.LeaseExpiry, offset: r.Offset}
+	if w := r.Watermark; w != nil && w.Term == s.Term {
+		p.watermark = w
+	}
 	if last := v.promises[s.ID]; last.term == s.Term && p.until > last.until {
 		p.perSecond = int64(float64(max(0, p.offset-last.offset)) / float64(p.until-last.until) * 1e9)
 	}
@@ -169,7 +175,7 @@ func (v *Voter) Heartbeat(now int64, view *topology.View, voters []topology.Node
 			reply.Promises = append(reply.Promises, PromiseState{LeftNanos: left})
 			continue
 		}
-		reply.Promises = append(reply.Promises, PromiseState{max(left, p.until-now), true, p.offset, p.perSecond})
+		reply.Promises = append(reply.Promises, PromiseState{max(left, p.until-now), true, p.offset, p.perSecond, p.watermark})
 	}
 	return reply
 }

@@ -94,6 +94,7 @@ type Cluster struct {
 	relay     *pubsub.Relay // messages to and from other nodes
 	sync      *syncWrites
 	runs      *runs.History
+	marks     watermarks
 	leases    leaseWaits
 	users     clusterUsers
 
@@ -132,6 +133,7 @@ func New(o Options) (_ *Cluster, err error) {
 	c.serving.Store(true)
 	c.sync = newSyncWrites(c)
 	c.users.c = c
+	c.marks.open(c)
 	if c.runs, err = runs.Open(o.Disk, directory(o.Config), c.runID, c.log); err != nil {
 		return nil, errors.Join(err, o.Listener.Close())
 	}
@@ -264,12 +266,10 @@ func (c *Cluster) Run(ctx context.Context) error {
 		}
 	}()
 	defer func() { <-gossipDone }()
-	syncDone := make(chan struct{})
-	go func() {
-		defer close(syncDone)
-		c.sync.run(ctx)
-	}()
-	defer func() { <-syncDone }()
+	var workers sync.WaitGroup
+	defer workers.Wait()
+	workers.Go(func() { c.sync.run(ctx) })
+	workers.Go(func() { c.marks.run(ctx) })
 	loaded := c.o.Loaded
 	for {
 		var again <-chan time.Time

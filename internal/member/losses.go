@@ -22,6 +22,8 @@ func (c *Cluster) tellLosses(before, now *topology.View) {
 		// redis-cli gives slots up one by one: that is one loss that grows.
 		same := func(old topology.Loss) bool { return old.GivenUp && old.Run == l.Run }
 		switch {
+		case l.Behind:
+			c.log.Error("data lost: a shard goes on with older data than it had acknowledged", fields[:3]...)
 		case !l.GivenUp:
 			c.log.Error("data lost: the only copy of a shard has come back empty", fields...)
 		case !slices.ContainsFunc(before.Losses, same):

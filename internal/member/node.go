@@ -40,10 +40,17 @@ func (c *Cluster) Publish(k pubsub.Kind, channel, payload []byte) {
 
 // DataLoaded says whether this run has loaded an append-only file that holds all it ever
 // acknowledged. It is called once, before Options.Loaded is closed.
-func (c *Cluster) DataLoaded(complete bool) error { return c.runs.Loaded(complete) }
+func (c *Cluster) DataLoaded(complete bool) error {
+	c.marks.begin()
+	return c.runs.Loaded(complete)
+}
+
+// AtSnapshotPoint must be called before the position of a new file is read. REQUIRES: all shards locked.
+func (c *Cluster) AtSnapshotPoint() { c.marks.atSnapshotPoint() }
 
 // Cron is called ten times a second once the data are loaded.
 func (c *Cluster) Cron() {
+	c.marks.sample()
 	c.reportKeys()
 	c.noteQuorum()
 	c.tellCaches()

@@ -63,6 +63,7 @@ func (c *Cluster) bePrimary(ctx context.Context, term uint64, identity replicati
 	}
 	ctx, cancel := context.WithTimeout(ctx, promoteTimeout)
 	defer cancel()
+	before := c.marks.position()
 	if err := c.data.Replication.Promote(ctx, identity); err != nil {
 		c.log.Error("the old stream did not end; serving nothing", zap.Uint64("term", term), zap.Error(err))
 		return false
@@ -70,7 +71,9 @@ func (c *Cluster) bePrimary(ctx context.Context, term uint64, identity replicati
 	if term != 0 {
 		c.sync.begin()
 	}
+	c.marks.takeOver(term, before)
 	c.primaryTerm.Store(term)
+	c.marks.sample()
 	return true
 }
 
@@ -110,6 +113,7 @@ func (d dataSide) Progress() failover.Progress {
 		Term: p.Term, Offset: p.Offset, LinkedTerm: p.Linked, FullSync: p.FullSync,
 		NoKeys:       d.o.Keyspace.Keys() == 0,
 		LinkAgeNanos: d.data.Replication.LinkAge(),
+		Watermark:    d.marks.current(),
 	}
 }
 

@@ -57,7 +57,7 @@ func (n *Node) basePosition() (persist.Position, error) {
 	if n.staging.Busy() {
 		return persist.NoPosition, persist.ErrRetryLater
 	}
-	return n.repl.Position()
+	return n.filePosition()
 }
 
 // rewriteSettings returns the directives of the append-only file.
@@ -91,7 +91,7 @@ func (n *Node) aofChanged(s aof.State, synced int64) {
 		n.awaitDurable(s)
 	case n.rewrites.File().Failure() != nil:
 		n.server.LoseDurable()
-	default: // without a file no reply waits, as in Redis
+	default: // without a file no reply waits, as in Redis; holdWriter covers a file that is being replaced
 		n.awaitDurable(s)
 		n.server.RestartDurable(math.MaxInt64)
 	}
@@ -145,7 +145,7 @@ func (n *Node) refusesWrites() error {
 	return nil
 }
 
-// holdWriter makes writes wait while the file lags far behind.
+// holdWriter makes writes wait while the file lags far behind, or does not hold the data set yet.
 func (n *Node) holdWriter(wake func()) bool {
 	file := n.rewrites.File()
 	return file.Behind() && file.AwaitRoom(wake)

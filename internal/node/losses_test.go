@@ -81,3 +81,49 @@ func TestEmptyPrimaryIsALoss(t *testing.T) {
 	lone.end()
 	leader.end()
 }
+
+// loneNode starts a cluster of one node. restart ends the node without a save and starts it again. It returns
+// the losses that the cluster knows once it serves.
+func loneNode(t *testing.T, args ...string) (s *served, restart func() []topology.Loss) {
+	s = serveMember(t, disk.OS{}, t.TempDir(), args...)
+	s.awaitReply("CLUSTER ADDSLOTSRANGE 0 16383", "+OK")
+	s.awaitReply("SET first 1", "+OK")
+	return s, func() []topology.Loss {
+		t.Helper()
+		crash(t, s)
+		*s = *s.memberAgain(args...)
+		s.awaitReply("EXISTS other", ":0")
+		return s.n.cluster.View().Losses
+	}
+}
+
+// TestOldFileIsALoss: a shard that comes back from a file that lacks writes reports that once. A file
+// that has all writes raises no alarm, however old it is.
+func TestOldFileIsALoss(t *testing.T) {
+	s, restart := loneNode(t)
+	s.is("OK", "SAVE")
+	if l := restart(); len(l) != 0 {
+		t.Fatalf("everything was saved: %+v", l)
+	}
+	s.is("OK", "SET", "unsaved", "1")
+	if l := restart(); len(l) != 1 || !l[0].Behind {
+		t.Fatalf("a write is lost: %+v", l)
+	}
+	s.awaitLog("ERROR", "data lost: a shard goes on with older data")
+	s.is("OK", "CLUSTER", "ACCEPT-LOSSES")
+	if l := restart(); len(l) != 1 || !l[0].Accepted {
+		t.Fatalf("nothing more is lost: %+v", l)
+	}
+	s.end()
+}
+
+// TestDeletedKeysAreNoLoss: the number of keys in the topology log is some seconds old.
+func TestDeletedKeysAreNoLoss(t *testing.T) {
+	s, restart := loneNode(t, "--appendonly", "yes")
+	s.awaitView("a key", func(v *topology.View) bool { return v.Shards[0].Keys == 1 })
+	s.is("1", "DEL", "first")
+	if l := restart(); len(l) != 0 {
+		t.Fatalf("%+v", l)
+	}
+	s.end()
+}

@@ -51,6 +51,14 @@ func (n *Node) position() (persist.Position, error) {
 	if n.loading.now() {
 		return persist.NoPosition, persist.ErrNoData
 	}
+	return n.filePosition()
+}
+
+// filePosition returns the position for a file that is begun now. REQUIRES: all shards locked.
+func (n *Node) filePosition() (persist.Position, error) {
+	if n.cluster != nil {
+		n.cluster.AtSnapshotPoint()
+	}
 	return n.repl.Position()
 }
 

@@ -68,7 +68,7 @@ func (r *Replication) dropOtherShard(identity Identity) {
 	r.observers.BeforeReplace()
 	ks.FlushAll()
 	ks.Disown(all)
-	ks.NoteChanges(0, 1)
+	ks.NoteDropped(1)
 }
 
 // Identity returns whose data this node has.

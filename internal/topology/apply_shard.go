@@ -30,7 +30,7 @@ func (e Promote) apply(b *builder) error {
 	if n.Run != e.Run {
 		return fmt.Errorf("node %s is run %s, not %.16s: %w", n.ID, n.Run, e.Run, ErrStaleRun)
 	}
-	chosenOfAll := e.Mode == PromoteAuto && b.InSyncLost(s)
+	chosenOfAll := e.Mode == PromoteAuto && (e.SetVoid || b.InSyncLost(s))
 	if b.Config.InSyncOnly() && e.Mode != PromoteTakeover && !chosenOfAll && !b.MayLead(s, n) {
 		return fmt.Errorf("node %s run %s: %w", n.ID, n.Run, ErrNotInSync)
 	}
@@ -47,10 +47,14 @@ func (e Promote) apply(b *builder) error {
 	s.InSync, s.SetVersion = []Member{{n.ID, n.Run}}, 0
 	event.Term = s.Term
 	b.event(event)
-	if e.Empty && s.Keys > 0 {
+	switch {
+	case e.Empty && s.Keys > 0:
 		b.event(Event{Kind: EventLoss, Node: event.Node, Shard: s.ID, Slots: s.Slots.Len(), Keys: s.Keys})
 		b.recordLoss(Loss{AtMillis: e.AtMillis, Shard: s.ID, Node: n.ID, Run: n.Run, Slots: s.Slots.Len(), Keys: s.Keys})
 		s.Keys = 0
+	case e.Behind:
+		b.event(Event{Kind: EventLoss, Node: event.Node, Shard: s.ID, Slots: s.Slots.Len(), Text: behind})
+		b.recordLoss(Loss{AtMillis: e.AtMillis, Shard: s.ID, Node: n.ID, Run: n.Run, Slots: s.Slots.Len(), Behind: true})
 	}
 	for i := range b.Moves {
 		if m := &b.Moves[i]; m.IsOpen() && m.Touches(s.ID) {

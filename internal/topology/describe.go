@@ -85,6 +85,8 @@ func describePromote(e *Promote) string {
 	switch {
 	case e.Empty:
 		text += ", came back empty"
+	case e.Behind:
+		text += ", lacks acknowledged writes"
 	case e.Lost > 0:
 		text += fmt.Sprintf(", up to %d bytes of effects lost", e.Lost)
 	case e.Lost < 0:

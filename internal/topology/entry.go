@@ -206,6 +206,18 @@ type Promote struct {
 	// Empty: the copy has returned without data. If the shard had keys, a Loss is recorded.
 	Empty bool   `json:"empty,omitempty"`
 	Cause string `json:"cause,omitempty"`
+	// Behind: the copy is known to lack acknowledged writes. A Loss is recorded. Since Version2.
+	Behind bool `json:"behind,omitempty"`
+	// SetVoid: every copy of the in-sync set has reported, and lacks confirmed writes. PromoteAuto may
+	// then name a copy outside the set. Since Version2.
+	SetVoid bool `json:"setVoid,omitempty"`
+}
+
+func (e Promote) since() Version {
+	if e.Behind || e.SetVoid {
+		return Version2
+	}
+	return Version1
 }
 
 // ShrinkInSync removes Member from the in-sync set of Shard.

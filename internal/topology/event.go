@@ -28,7 +28,7 @@ const (
 	EventMoveFailed EventKind = "move-failed"   // Slots stay with Peer and do not move to Node: Text
 	EventAssigned   EventKind = "assigned"      // Node has got Slots that had no owner
 	EventUnassigned EventKind = "unassigned"    // Node has given up Slots, which have no owner now
-	EventLoss       EventKind = "data-loss"     // Slots of Node have lost Keys
+	EventLoss       EventKind = "data-loss"     // Slots of Node have lost Keys, or their newest writes
 	EventAccepted   EventKind = "loss-accepted" // an operator knows of earlier losses: Text
 	EventLeader     EventKind = "leader"        // Node leads the topology log
 	EventRecovered  EventKind = "recovered"     // Node has recovered the cluster without its voters
@@ -174,7 +174,7 @@ func (b *builder) event(e Event) {
 		c.Failovers++
 	case e.Kind == EventMoved:
 		c.SlotMoves++
-	case e.Kind == EventLoss && e.Keys > 0:
+	case e.Kind == EventLoss && (e.Keys > 0 || e.Text == behind):
 		c.DataLosses++
 	}
 	b.Events = append(slices.Clone(b.Events[max(0, len(b.Events)+1-maxEvents):]), e)
@@ -182,6 +182,9 @@ func (b *builder) event(e Event) {
 
 // givenUp is the Text of an EventLoss by GiveUp.
 const givenUp = "given up by the operator"
+
+// behind is the Text of an EventLoss by Promote.Behind.
+const behind = "which took over with older data"
 
 // continuedWithin is the longest pause, in milliseconds, between two parts of one event.
 const continuedWithin = 60_000
@@ -212,6 +215,16 @@ func (v *View) LastFailover() *Event {
 		}
 	}
 	return nil
+}
+
+// Waiting returns why no copy of s takes over, as the leader has last noted it; "": it has noted nothing.
+func (v *View) Waiting(s *Shard) string {
+	for _, e := range slices.Backward(v.Events) {
+		if e.Shard == s.ID && e.Term == s.Term && (e.Kind == EventWaiting || e.Kind == EventWaitEnded) {
+			return e.Text
+		}
+	}
+	return ""
 }
 
 func (n EventNode) String() string {
@@ -250,6 +263,9 @@ func (e *Event) String() string {
 		return fmt.Sprintf("%s of %s given up", plural(e.Slots, "slot"), e.Node)
 	case EventLoss:
 		how := e.Text
+		if how == behind {
+			return fmt.Sprintf("DATA LOSS: the newest writes in %s of %s, %s", plural(e.Slots, "slot"), e.Node, how)
+		}
 		if how == "" {
 			how = "which came back without its data"
 		}

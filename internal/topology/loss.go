@@ -10,7 +10,7 @@ import (
 // maxLosses limits View.Losses. The oldest are dropped first.
 const maxLosses = 32
 
-// Loss records that all data of some slots were lost. It is only for people to read.
+// Loss records that data of some slots were lost. It is only for people to read.
 type Loss struct {
 	// Index is the log index of the entry that recorded the loss, AtMillis its proposer's
 	// clock.
@@ -24,6 +24,8 @@ type Loss struct {
 	Slots int    `json:"slots"`
 	// Keys is about how many keys were lost.
 	Keys uint64 `json:"keys"`
+	// Behind: Node took over with older data than the shard had acknowledged. Keys is unknown, and 0.
+	Behind bool `json:"behind,omitempty"`
 	// GivenUp: the operator gave up the data (GiveUp).
 	GivenUp bool `json:"givenUp,omitempty"`
 	// Accepted: an operator knows of the loss (AcceptLosses).

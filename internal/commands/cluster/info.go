@@ -64,11 +64,18 @@ func (d *Deps) info(c *command.Ctx) error {
 	field("redwing_shards_down", len(down))
 	for i, shard := range down {
 		field(fmt.Sprintf("redwing_down%d", i), fmt.Sprintf("node=%s,slots=%d,keys=%d", shard.Primary, shard.Slots.Len(), shard.Keys))
+		if why := s.view.Waiting(shard); why != "" {
+			field(fmt.Sprintf("redwing_down%d_reason", i), why)
+		}
 	}
 	field("redwing_data_losses", len(s.view.Losses))
 	for i := range s.view.Losses {
 		l := &s.view.Losses[i]
-		field(fmt.Sprintf("redwing_loss%d", i), fmt.Sprintf("node=%s,slots=%d,keys=%d,time_ms=%d,given_up=%v,accepted=%v", l.Node, l.Slots, l.Keys, l.AtMillis, l.GivenUp, l.Accepted))
+		loss := fmt.Sprintf("node=%s,slots=%d,keys=%d,time_ms=%d,given_up=%v,accepted=%v", l.Node, l.Slots, l.Keys, l.AtMillis, l.GivenUp, l.Accepted)
+		if l.Behind {
+			loss += ",behind=true"
+		}
+		field(fmt.Sprintf("redwing_loss%d", i), loss)
 	}
 	dropped := d.Control.Dropped()
 	for _, reason := range slices.Sorted(maps.Keys(dropped)) {
