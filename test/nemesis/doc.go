@@ -14,6 +14,6 @@
 //
 // A seed repeats the schedules, not the timing of the processes. Verdicts therefore never rest on
 // what a schedule intended, only on what has happened: replies, exits and the cluster's events. A
-// failover that a stalled machine causes is judged like one that a fault causes. The two rules that
+// failover that a stalled machine causes is judged like one that a fault causes. The few rules that
 // do assume a responsive machine are off unless options.timed is set.
 package nemesis

@@ -117,9 +117,9 @@ func seconds(t instant) string { return fmt.Sprintf("%.3f", t.Seconds()) }
 func describe(commands ...command) string {
 	var parts []string
 	for _, words := range commands {
-		short := make([]string, len(words))
-		for i, w := range words {
-			short[i] = w[:min(len(w), 24)]
+		var short []string
+		for _, w := range words[:min(len(words), 14)] {
+			short = append(short, w[:min(len(w), 24)])
 		}
 		parts = append(parts, strings.Join(short, " "))
 	}

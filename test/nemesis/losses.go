@@ -35,6 +35,13 @@ type promotion struct {
 	admitsLoss bool
 }
 
+// alarm is a data-loss event.
+type alarm struct {
+	node    int  // has taken over
+	allKeys bool // not only the newest writes are said to be lost
+	text    string
+}
+
 // incidents is what has happened in a round, as far as it decides which losses docs/durability.md
 // allows. Machines never die here: what a process has written to a file stays.
 type incidents struct {
@@ -46,7 +53,7 @@ type incidents struct {
 
 	nodes      [maxNodes]fate
 	promotions []promotion
-	alarms     []string // data-loss events
+	alarms     []alarm
 
 	failedTargets []int // of moves that have failed
 	// crowded: something other than a failed move may have filled the memory of a shard.
@@ -102,9 +109,10 @@ func (in *incidents) mayLose(w *write, tag int) bool {
 	return slices.ContainsFunc(in.promotions, func(p promotion) bool { return in.excuses(p, w, tag) })
 }
 
-// reported reports whether the cluster has admitted the loss of a write.
-func (in *incidents) reported(w *write, tag int) bool {
-	return in.mayLose(w, tag)
+// reported reports whether the cluster has admitted a loss in a shard that may have had a tag.
+func (in *incidents) reported(tag int) bool {
+	return slices.ContainsFunc(in.alarms, func(a alarm) bool { return in.mayHold(a.node, tag) }) ||
+		slices.ContainsFunc(in.promotions, func(p promotion) bool { return p.admitsLoss && in.mayHold(p.from, tag) })
 }
 
 func (in *incidents) excuses(p promotion, w *write, tag int) bool {

@@ -35,7 +35,7 @@ func (n *node) ask(commands ...command) ([]reply, error) { return n.askWithin(pa
 func (n *node) askWithin(limit time.Duration, commands ...command) ([]reply, error) {
 	replies, err := ask(n.addr, limit, commands...)
 	if err != nil {
-		return nil, fmt.Errorf("%v: %s: %w", n, describe(commands[:min(2, len(commands))]...), err)
+		return nil, fmt.Errorf("%v: %s: %w", n, describe(commands[len(commands)-1]), err)
 	}
 	return replies, nil
 }

@@ -54,7 +54,7 @@ type event struct {
 	seen                    time.Time
 	kind, text, mode, cause string
 	node, peer              *node
-	lostBytes               int64
+	lostBytes, keys         int64
 }
 
 // observer follows the topology and the events of the cluster.
@@ -158,7 +158,7 @@ func (o *observer) poll(n *node, limit time.Duration) (*view, error) {
 		if id := number(f["event"].Text); id > o.lastEvent {
 			e := event{
 				seen: time.Now(), kind: f["kind"].Text, text: f["text"].Text, mode: f["mode"].Text, cause: f["cause"].Text,
-				node: o.byAddr(f["node"].Text), peer: o.byAddr(f["peer"].Text), lostBytes: number(f["lost_bytes"].Text),
+				node: o.byAddr(f["node"].Text), peer: o.byAddr(f["peer"].Text), lostBytes: number(f["lost_bytes"].Text), keys: number(f["keys"].Text),
 			}
 			if o.lastEvent, o.events = id, append(o.events, e); e.kind == "leader" {
 				o.leader = e.node

@@ -138,8 +138,8 @@ func (a *act) migrateSlot(tag int, pause func()) error {
 		migrate := cmd("MIGRATE", host, port, "", db, patience.Milliseconds())
 		if _, err = from.ask(cmd("SELECT", db), slices.Concat(migrate, keys)); err != nil {
 			a.record(func(in *incidents) { in.doubled[tag] = true })
-			a.logf("slot %d: %v", slot, err)
 			if strings.Contains(err.Error(), "BUSYKEY") {
+				a.logf("slot %d: BUSYKEY, so MIGRATE replaces", slot)
 				_, err = from.ask(cmd("SELECT", db), slices.Concat(migrate, cmd("REPLACE"), keys))
 			}
 		}

@@ -230,19 +230,33 @@ func (o *oracle) checkCaches(final []*read) {
 // isFlush reports whether w is FLUSHALL or FLUSHDB.
 func isFlush(w *write) bool { return w.outcome != refused && strings.HasPrefix(w.text, "FLUSH") }
 
+// reportDelay is how much older than the last write of its primary a lost write must be for the
+// cluster to know of it. The docs say 0.3 seconds; the rest allows for a busy machine.
+const reportDelay = 1500 * time.Millisecond
+
 // checkReports compares the losses with what the cluster has said of them.
 func (o *oracle) checkReports() {
 	in := o.incidents
+	// A primary that has lost a write has lived at least until the last write that was lost with it.
+	var lastLost [maxNodes]instant
+	for w := range o.lost {
+		if w.outcome == acked {
+			lastLost[w.node] = max(lastLost[w.node], w.call)
+		}
+	}
 	for w, tag := range o.lost {
-		if !in.reported(w, tag) {
+		if in.timed && !in.migrated[tag] && lastLost[w.node]-w.end > reportDelay && !in.reported(tag) {
 			o.violate(ruleUnreported, "slot %d: %v", slotOf(tag), w)
 		}
 	}
-	// A shard that has lost its data has lost saved data too, which is never excused. An alarm is
-	// therefore false unless the oracle has found a loss itself, or keys were flushed.
-	for _, alarm := range in.alarms {
-		if len(o.violations) == 0 && len(o.lost) == 0 {
-			o.violate(ruleAlarm, "no acknowledged write is missing, but the cluster says: %s", alarm)
+	if len(o.violations) > 0 {
+		return
+	}
+	for _, a := range in.alarms {
+		// The newest writes of a shard may all be ones that the oracle does not follow.
+		lossy := func(p promotion) bool { return p.to == a.node && !p.handedOver && in.losesFresh(p) }
+		if a.allKeys && len(o.lost) == 0 || !slices.ContainsFunc(in.promotions, lossy) {
+			o.violate(ruleAlarm, "no acknowledged write is missing, but the cluster says: %s", a.text)
 		}
 	}
 }

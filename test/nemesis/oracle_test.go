@@ -3,6 +3,7 @@ package nemesis
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/anishathalye/porcupine"
 	"github.com/redwingdb/redwing/test/register"
@@ -23,7 +24,7 @@ var (
 	queue = key{kind: kindQueue}
 )
 
-// scene is a round made by hand. Tag 0 is in the shard of n0 and n1; n2 and n3 are another shard.
+// scene is a round made by hand. All tags are in the shard of n0 and n1; n2 and n3 are another shard.
 type scene struct {
 	history
 	incidents
@@ -56,8 +57,10 @@ func (s *scene) promote(p promotion) {
 // rules returns the rules that are violated if the healed cluster has this content.
 func (s *scene) rules(content map[key][]element) (out []string) {
 	var final []*read
-	for _, k := range keysOf(0) {
-		final = append(final, &read{call: 100, end: never, key: k, elements: content[k]})
+	for tag := range tags {
+		for _, k := range keysOf(tag) {
+			final = append(final, &read{call: time.Hour, end: never, key: k, elements: content[k]})
+		}
 	}
 	violations, _ := judge(&s.history, &s.incidents, final)
 	for _, v := range violations {
@@ -108,9 +111,6 @@ func TestAllowedLosses(t *testing.T) {
 			s := newScene(set)
 			s.write(c.written, acked, change{list, adds, 1})
 			c.incident(s)
-			for i := range s.promotions {
-				s.promotions[i].admitsLoss = true
-			}
 			want := []string{ruleLost}
 			if slices.Contains(c.allowedIn, set) {
 				want = nil
@@ -178,6 +178,16 @@ func TestOracleFindsPlantedFaults(t *testing.T) {
 
 // TestOracleJudgesWhatClientsSaw plants faults that leave no trace in the healed cluster.
 func TestOracleJudgesWhatClientsSaw(t *testing.T) {
+	restart := func(s *scene) {
+		s.persistence, s.timed = rdb, true
+		s.crash(0, 1)
+		s.promotions = []promotion{{afterRestart: true, seen: time.Minute}}
+	}
+	longLoss := func(s *scene) {
+		restart(s)
+		s.write(whenFresh, acked, change{list, adds, 1})
+		s.write(2*reportDelay, acked, change{list, adds, 2})
+	}
 	emptyRead := func(written instant, stale bool) func(*scene) {
 		return func(s *scene) {
 			s.write(written, acked, change{list, adds, 1})
@@ -204,7 +214,14 @@ func TestOracleJudgesWhatClientsSaw(t *testing.T) {
 			s.addRegister(0, porcupine.Operation{Input: register.Op{Read: true}, Call: 32, Return: 33, Output: "a"})
 			s.addRegister(0, porcupine.Operation{Input: register.Op{Read: true}, Call: 34, Return: 35, Output: ""})
 		}, []string{ruleLinear}},
-		{"an alarm without a loss", func(s *scene) { s.alarms = []string{"DATA LOSS"} }, []string{ruleAlarm}},
+		{"an alarm after a failover that loses nothing", func(s *scene) {
+			s.promote(promotion{to: 1})
+			s.alarms = []alarm{{node: 1}}
+		}, []string{ruleAlarm}},
+		{"an alarm about all keys of an empty shard", func(s *scene) { restart(s); s.alarms = []alarm{{allKeys: true}} }, []string{ruleAlarm}},
+		{"a loss without an alarm", longLoss, []string{ruleUnreported}},
+		{"a loss with an alarm", func(s *scene) { longLoss(s); s.alarms = []alarm{{}} }, nil},
+		{"a failed move empties a cache", func(s *scene) { s.timed, s.failedTargets = true, []int{0} }, []string{ruleEvicted}},
 	} {
 		s := newScene(settings{true, always})
 		c.play(s)

@@ -319,7 +319,7 @@ func (in *incidents) addEvents(events []event, began time.Time) {
 				in.failedTargets = append(in.failedTargets, e.node.index)
 			}
 		case "data-loss":
-			in.alarms = append(in.alarms, e.text)
+			in.alarms = append(in.alarms, alarm{e.node.index, e.keys > 0, e.text})
 		case "failover", "resumed":
 			from := cmp.Or(e.peer, e.node)
 			in.promotions = append(in.promotions, promotion{
