@@ -8,7 +8,7 @@ type Totals struct {
 	Reads, Writes                     int64 // of the sockets of clients
 	ReplInBytes, ReplOutBytes         int64 // from the primary, to replicas
 	Connections, RefusedConnections   int64
-	EvictedClients                    int64
+	EvictedClients, EvictedScripts    int64
 	Hits, Misses                      int64
 	RejectedCalls, ErrorReplies       int64
 	Clients, Blocked                  int64

@@ -33,6 +33,7 @@ type serverStats struct{ n *Node }
 func (s serverStats) Totals(client command.Client) command.Totals {
 	t, r := s.n.server.Totals(client), s.n.repl.Stats()
 	t.ReplInBytes, t.ReplOutBytes = r.InBytes.Load(), r.OutBytes.Load()
+	t.EvictedScripts = s.n.scripts.Usage().Evicted
 	return t
 }
 
@@ -52,4 +53,5 @@ func (s serverStats) ResetStats(client command.Client) {
 	s.n.server.ResetStats(client)
 	s.n.server.KeepSlotUses(nil)
 	s.n.repl.ResetStats()
+	s.n.scripts.ResetStats()
 }

@@ -78,6 +78,7 @@ func New(o Options) *Runtime {
 type Usage struct {
 	Scripts    int   // cached ones
 	CacheBytes int64 // of them
+	Evicted    int64 // scripts, since ResetStats
 	RunBytes   int64 // that running scripts hold, if it is much
 	StateBytes int64 // of the Lua states without RunBytes
 
@@ -89,7 +90,7 @@ type Usage struct {
 // Usage returns what scripts take now.
 func (r *Runtime) Usage() (u Usage) {
 	u.Scripts, u.CacheBytes = r.cache.usage()
-	u.RunBytes = int64(r.budget.Bytes())
+	u.Evicted, u.RunBytes = r.cache.evicted.Load(), int64(r.budget.Bytes())
 	g := r.functions.Load()
 	u.Libraries, u.Functions, u.FunctionBytes = len(g.libraries), g.count(), g.bytes
 	for _, m := range r.machines() {
@@ -101,6 +102,9 @@ func (r *Runtime) Usage() (u Usage) {
 	}
 	return u
 }
+
+// ResetStats zeroes Usage.Evicted.
+func (r *Runtime) ResetStats() { r.cache.evicted.Store(0) }
 
 // take returns a machine that nobody uses.
 func (r *Runtime) take() *machine {

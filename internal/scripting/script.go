@@ -51,7 +51,8 @@ type script struct {
 	text    string
 	// code is what machines run. It is nil if others needed the room, see cache.code.
 	code   atomic.Pointer[lua.Script]
-	recent atomic.Bool // it has run since the cache last sought room
+	recent atomic.Bool   // it has run since the cache last sought room
+	used   atomic.Uint64 // cache.epoch at its last run
 	proof
 }
 

@@ -1,8 +1,11 @@
 package scripting
 
 import (
+	"crypto/sha1"
 	"encoding/binary"
+	"fmt"
 	"math"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -185,4 +188,36 @@ func FuzzReply(f *testing.F) {
 			t.Errorf("%v: %q, as an argument %q", number, reply, want)
 		}
 	})
+}
+
+// TestEvictionOfScripts checks that only the least recently used scripts of EVAL give way.
+func TestEvictionOfScripts(t *testing.T) {
+	r, runtime := newRunner(t)
+	text := func(i int) string { return "return " + strconv.Itoa(i) }
+	name := func(i int) string { return fmt.Sprintf("%x", sha1.Sum([]byte(text(i)))) }
+	const loaded, promoted, inUse, idle, last = 0, 1, 2, 3, 3 * maxTransient
+	r.Do("script", "load", text(loaded))
+	r.Do("eval", text(promoted), "0")
+	r.Do("script", "load", text(promoted))
+	r.Do("eval", text(inUse), "0")
+	var full Usage
+	for i := idle; i <= last; i++ {
+		r.Do("eval", text(i), "0")
+		r.Do("evalsha", strings.ToUpper(name(i)), "0")
+		if i%100 == 0 {
+			r.Do("evalsha", name(inUse), "0")
+		}
+		if i == 2*maxTransient {
+			full = runtime.Usage()
+		}
+	}
+	for i, want := range map[int]bool{loaded: true, promoted: true, inUse: true, idle: false, last - maxTransient: false, last - maxTransient + 2: true} {
+		if got := string(r.Do("script", "exists", name(i))) == "*1\r\n:1\r\n"; got != want {
+			t.Errorf("script %d exists: %v", i, got)
+		}
+	}
+	u := runtime.Usage()
+	if u.Scripts != maxTransient+2 || int(u.Evicted) != last+1-u.Scripts || u.CacheBytes > full.CacheBytes+maxTransient {
+		t.Errorf("%+v, before %+v", u, full)
+	}
 }

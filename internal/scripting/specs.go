@@ -89,7 +89,7 @@ func (r *Runtime) scriptFlush(c *command.Ctx) error {
 }
 
 func (r *Runtime) scriptLoad(c *command.Ctx) error {
-	s, e := r.cache.load(c.Args[2])
+	s, e := r.cache.pin(c.Args[2])
 	if e != nil {
 		return e
 	}

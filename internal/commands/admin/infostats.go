@@ -64,6 +64,7 @@ func (d *Deps) infoStats(f *fields, c *command.Ctx) {
 	f.add("expire_cycle_cpu_milliseconds", st.ExpireNanos/1_000_000)
 	f.add("evicted_keys", st.EvictedKeys)
 	f.add("evicted_clients", t.EvictedClients)
+	f.add("evicted_scripts", t.EvictedScripts)
 	f.add("total_eviction_exceeded_time", st.OverLimitNanos/1_000_000)
 	f.add("current_eviction_exceeded_time", st.OverNowNanos/1_000_000)
 	f.add("keyspace_hits", t.Hits)

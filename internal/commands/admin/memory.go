@@ -202,7 +202,7 @@ func (d *Deps) memoryDoctor(c *command.Ctx) error {
 	found(m.ReplicaBytes > doctorFragBytes,
 		"Replica buffers: %s wait for replicas that are behind.", human(m.ReplicaBytes))
 	found(m.Scripts.Cached > doctorScripts,
-		"Scripts: %d are cached and take %s. Clients that write values into the text of a script should send them as KEYS and ARGV; SCRIPT FLUSH drops all.", m.Scripts.Cached, human(m.Scripts.CacheBytes))
+		"Scripts: %d are cached and take %s. Clients that load scripts with values in their text should send them as KEYS and ARGV; SCRIPT FLUSH drops all.", m.Scripts.Cached, human(m.Scripts.CacheBytes))
 	found(m.Scripts.RunBytes > doctorFragBytes,
 		"Running scripts: they hold %s.", human(m.Scripts.RunBytes))
 	if b.Len() == 0 {
