@@ -182,9 +182,16 @@ func (k *Keyspace) evictLocked(sh *shard, p Policy, c candidate, now int64) bool
 		k.sink.Append(c.slot, int(c.db), Effect{Kind: EffectEvict, Key: at.rec.Key()})
 	}
 	k.eviction.evicted.Add(1)
+	k.eviction.effectBytes.Add(int64(len(at.rec.Key()) + deletionBytes))
 	at.removeLocked()
 	return true
 }
+
+// deletionBytes is about what the effect that deletes a key takes besides the name, rounded up.
+const deletionBytes = 32
+
+// EvictionEffectBytes returns about how many bytes all evictions so far have added to the stream of effects.
+func (k *Keyspace) EvictionEffectBytes() int64 { return k.eviction.effectBytes.Load() }
 
 // scoreOf returns the score of r under p, and false if p may not evict it. See Redis 7.2,
 // evict.c, evictionPoolPopulate.

@@ -75,9 +75,10 @@ type eviction struct {
 
 	evictors [4]evictor
 
-	evicted   atomic.Int64
-	overSince atomic.Int64 // clock.Mono() at which memory rose above its limit, 0: it is not over it
-	overNanos atomic.Int64 // total time over the limit
+	evicted     atomic.Int64
+	effectBytes atomic.Int64 // see EvictionEffectBytes
+	overSince   atomic.Int64 // clock.Mono() at which memory rose above its limit, 0: it is not over it
+	overNanos   atomic.Int64 // total time over the limit
 }
 
 const (

@@ -21,8 +21,8 @@ func (n *Node) memoryCounts() admin.MemoryCounts {
 		DefragPercent: n.defrag.Percent(), DefragMillis: total, DefragNowMillis: current,
 		PeakBytes: n.memory.PeakBytes(), StartupBytes: n.startBytes, BacklogBytes: backlog,
 		StreamBytes: stream, ReplicaBytes: min(max(0, held.Bytes-held.Size), stream),
-		ClientBytes: max(0, n.keyspace.BufferBytes()-backlog-scripts.Counted()),
-		Scripts:     scripts,
+		ClientBytes:       max(0, n.keyspace.BufferBytes()-backlog-scripts.Counted()),
+		NotificationBytes: n.server.NotificationBytes(), Scripts: scripts,
 	}
 }
 

@@ -1,6 +1,10 @@
 package pubsub
 
-import "github.com/redwingdb/redwing/internal/resp"
+import (
+	"bytes"
+
+	"github.com/redwingdb/redwing/internal/resp"
+)
 
 // Kind is what a subscription names.
 type Kind uint8
@@ -48,6 +52,12 @@ const messageOverhead = 64
 // Size returns the bytes that m takes while it waits for a subscriber.
 func (m *Message) Size() int {
 	return len(m.Pattern) + len(m.Channel) + len(m.Payload) + messageOverhead
+}
+
+// AboutKeys reports whether m is an invalidation or a keyspace event.
+func (m *Message) AboutKeys() bool {
+	return m.Kind == Invalidated || m.Kind == InvalidatedElsewhere || m.Kind == RedirectBroken ||
+		bytes.HasPrefix(m.Channel, []byte("__keyspace@")) || bytes.HasPrefix(m.Channel, []byte("__keyevent@"))
 }
 
 // AppendTo writes m, which is not of Kind Unsubscribed, in the form that clients get.

@@ -63,3 +63,7 @@ func (s *Session) evictIfChosen() {
 	s.srv.log.Info("client evicted", zap.String("addr", s.peerText()), zap.Int64("bytes", s.counted.Load()))
 	s.kill()
 }
+
+// NotificationBytes returns the bytes of output buffers that do not count towards maxmemory, since they hold
+// invalidations and keyspace events.
+func (srv *Server) NotificationBytes() int64 { return srv.exemptBytes.Load() }

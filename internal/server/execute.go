@@ -39,6 +39,12 @@ func (s *Session) execute(spec *command.Spec) {
 	c.MaxBulkBytes = s.in.parser.MaxBulk
 	c.KeepDeadline(s.req.blockedBefore)
 	flags := spec.Flags
+	// Eviction precedes every reply, as in Redis. Commands that need memory have asked for it on arrival. The
+	// others ask only at the start of a turn and after a write, so a pipeline of reads pays once.
+	if over := s.srv.o.Conditions.OverMemory; s.mayBeOver && flags&(command.DenyOOM|command.RunsCommands) == 0 && over != nil {
+		over()
+	}
+	s.mayBeOver = flags&(command.Write|command.RunsCommands|command.RunsQueue) != 0
 	if flags&(command.OffLoop|command.RunsQueue) != 0 {
 		if s.executeOffLoop(spec) {
 			return

@@ -91,6 +91,9 @@ func (s *Session) takeMessages() {
 		}
 		from := len(s.out.w.Buf)
 		m.AppendTo(&s.out.w)
+		if m.AboutKeys() {
+			s.out.addNotification(len(s.out.w.Buf) - from)
+		}
 		s.delayReply(from, m.Offset, pushMessage)
 	}
 	if cap(msgs) <= keepMessages {

@@ -39,6 +39,10 @@ type output struct {
 	side     resp.Writer    // of a handler that runs off-loop
 	large    bool           // w.Buf is larger than keepOut, and counted
 
+	// notifications is at most how many of the pending bytes are invalidations and keyspace events, and exempt how
+	// much of the capacity of w.Buf is put down to them. See addNotification.
+	notifications, exempt int
+
 	confirm confirmPlace
 	// leaseAsked: the session will be woken when the lease that its replies wait for has
 	// changed. Any goroutine may clear it.
@@ -120,10 +124,11 @@ func (o *output) sendable() []byte {
 // advance removes n bytes that have been sent.
 func (o *output) advance(n int) {
 	o.sent += n
+	o.notifications = min(o.notifications, o.pending())
 	if o.sent == len(o.w.Buf) {
 		o.sent = 0
 		if cap(o.w.Buf) > keepOut {
-			o.w.Buf = nil
+			o.w.Buf, o.exempt = nil, 0
 		}
 		o.w.Buf = o.w.Buf[:0]
 		return
@@ -138,6 +143,14 @@ func (o *output) advance(n int) {
 		}
 		o.sent = 0
 	}
+}
+
+// addNotification notes that the last n bytes are an invalidation or a keyspace event. Their memory does not
+// count towards maxmemory: each evicted key makes such messages for every client that listens, often more
+// bytes than it frees, so eviction would feed itself until no key is left. checkOutput bounds them instead.
+func (o *output) addNotification(n int) {
+	o.notifications += n
+	o.exempt = max(o.exempt, 2*o.notifications) // a buffer grows by doubling at most
 }
 
 // drop removes what was written from start on.
@@ -169,10 +182,20 @@ func (s *Session) checkOutput() {
 	} else if s.client.monitor {
 		hard = set.monitorHard()
 	}
-	if n := s.out.counted(); hard > 0 && n > hard || n > strangerBytes && !s.loggedIn() {
+	if n := s.out.counted(); hard > 0 && n > hard || n > strangerBytes && !s.loggedIn() || s.tooManyNotifications() {
 		s.srv.stats.outputOver.Add(1)
 		s.end(closed)
 	}
+}
+
+// tooManyNotifications reports whether a node with maxmemory holds more notifications for the client than it
+// would for a subscriber.
+func (s *Session) tooManyNotifications() bool {
+	if s.out.notifications <= uncounted {
+		return false
+	}
+	hard := s.srv.o.Settings.PubSubHard.Load()
+	return hard > 0 && int64(s.out.notifications-uncounted) > hard && s.srv.o.Keyspace.Eviction().LimitBytes > 0
 }
 
 // softLimit returns the limit of output, in bytes, that the session may exceed for no longer

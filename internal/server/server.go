@@ -54,6 +54,7 @@ type Server struct {
 
 	notified    atomic.Int64  // sessions that are told of moved slots
 	clientBytes atomic.Int64  // buffers of all sessions
+	exemptBytes atomic.Int64  // of them, those that do not count towards maxmemory
 	evict       chan struct{} // capacity 1: they may have passed maxmemory-clients
 	first       chan struct{} // capacity 1: there are clients again
 

@@ -46,9 +46,11 @@ type Session struct {
 	turnStart int64           // clock.Mono at the last tick, since which the owner is at work
 	wall      int64           // Unix milliseconds, read once an Advance or Wake
 	shared    bool            // see SetShared
+	mayBeOver bool            // maxmemory may have been exceeded since the session last checked it
 
 	tally   tally
-	counted atomic.Int64 // bytes of buffers that count towards maxmemory; the owner sets it
+	counted atomic.Int64 // bytes of buffers that count towards maxmemory-clients; the owner sets it
+	exempt  int64        // of them, those that do not count towards maxmemory
 	chosen  atomic.Bool  // by evictClients, to be closed
 	notices atomic.Bool  // the client is told of moved slots; setNotices changes it
 }
@@ -205,7 +207,7 @@ func (s *Session) tick() int64 {
 // the turn has become too long for a driver that serves others, too.
 func (s *Session) run() {
 	s.in.parser.MaxBulk = s.srv.o.Settings.MaxBulk.Load()
-	s.interrupted = false
+	s.interrupted, s.mayBeOver = false, true
 	for s.wait == ready && s.life == open {
 		if s.shared && (s.busy() || s.late()) {
 			s.interrupted = true
@@ -252,10 +254,13 @@ func (s *Session) bufferBytes() int {
 // countBuffers counts bytes of buffers towards maxmemory, in place of the last count.
 func (s *Session) countBuffers(bytes int) {
 	n := int64(bytes) - s.counted.Load()
-	if n == 0 {
+	exempt := int64(min(s.out.exempt, cap(s.out.w.Buf), bytes)) - s.exempt
+	if n == 0 && exempt == 0 {
 		return
 	}
-	s.srv.o.Keyspace.CountBytes(n)
+	s.exempt += exempt
+	s.srv.exemptBytes.Add(exempt)
+	s.srv.o.Keyspace.CountBytes(n - exempt)
 	s.counted.Store(int64(bytes))
 	s.srv.clientBytes.Add(n)
 	if n > 0 && s.srv.o.Settings.ClientMemory.Load() != 0 && s.srv.overClientLimit() {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/redwingdb/redwing/internal/command"
 	"github.com/redwingdb/redwing/internal/command/commandtest"
+	"github.com/redwingdb/redwing/internal/engine"
 	"github.com/redwingdb/redwing/internal/resp"
 	"github.com/redwingdb/redwing/internal/topology"
 )
@@ -208,5 +209,21 @@ func TestCachesOfFormerPrimary(t *testing.T) {
 	h.srv.Rerouted()
 	for len(c.cache) > 0 {
 		c.ask("ping")
+	}
+}
+
+// TestUnreadInvalidationsAreBounded checks that invalidations, which do not count towards maxmemory, have a limit.
+func TestUnreadInvalidationsAreBounded(t *testing.T) {
+	h := newHarness(t, nil)
+	h.srv.o.Settings.PubSubHard.Store(100_000)
+	h.srv.o.Keyspace.SetEviction(engine.EvictionSettings{LimitBytes: 1 << 30})
+	listener, writer := h.client(), h.client()
+	listener.feed(encoded("hello", "3") + encoded("client", "tracking", "on", "bcast"))
+	for i := 0; listener.s.life == open; i++ {
+		if i == 200 {
+			t.Fatalf("%d bytes are unread", listener.s.out.pending())
+		}
+		writer.feed(encoded("set", strings.Repeat("k", 1000), "v"))
+		listener.feed(encoded("ping"))
 	}
 }

@@ -18,8 +18,10 @@ type MemoryCounts struct {
 	BacklogBytes int64 // of the backlog, held against maxmemory
 	StreamBytes  int64 // of the stream beyond the backlog, not held against maxmemory
 	ReplicaBytes int64 // of StreamBytes, what replicas have not taken yet
-	ClientBytes  int64 // buffers of clients
-	Scripts      ScriptCounts
+	ClientBytes  int64 // buffers of clients, held against maxmemory
+	// NotificationBytes are buffers of clients with invalidations and keyspace events, not held against maxmemory.
+	NotificationBytes int64
+	Scripts           ScriptCounts
 
 	DefragPercent   int64 // of a core that active defragmentation takes, 0: it does not run
 	DefragMillis    int64 // how long it has run in all
@@ -65,7 +67,7 @@ func (d *Deps) memory() memory {
 	}
 	m.arenas = d.Keyspace.Stats()
 	// Each part is read once, so that the sums in INFO are right while clients write.
-	m.exempt = m.StreamBytes + d.Keyspace.SnapshotBytes()
+	m.exempt = m.StreamBytes + m.NotificationBytes + d.Keyspace.SnapshotBytes()
 	m.used = m.exempt + d.Keyspace.DataBytes() + m.BacklogBytes + m.ClientBytes + m.Scripts.Counted()
 	m.PeakBytes = max(m.PeakBytes, m.used)
 	m.overhead = min(m.used, m.exempt+m.StartupBytes+m.BacklogBytes+m.ClientBytes+m.Scripts.Counted()+m.arenas.HeaderBytes)
@@ -132,7 +134,7 @@ func (d *Deps) infoMemory(f *fields, _ *command.Ctx) {
 	f.add("mem_replication_backlog", m.BacklogBytes)
 	f.add("mem_total_replication_buffers", m.BacklogBytes+m.StreamBytes)
 	f.add("mem_clients_slaves", m.ReplicaBytes)
-	f.add("mem_clients_normal", m.ClientBytes)
+	f.add("mem_clients_normal", m.ClientBytes+m.NotificationBytes)
 	f.add("mem_cluster_links", 0)
 	f.add("mem_aof_buffer", 0)
 	f.add("mem_allocator", "arena")
