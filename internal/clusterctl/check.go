@@ -252,6 +252,9 @@ func (r *Report) checkNode(ctx context.Context, c *Conns, st *State, n *Node) (s
 	if has, want := info["redwing_voters"], info["redwing_voters_wanted"]; n.ID == st.Self && number(has) < number(want) {
 		r.errorf("", "the topology log has %s of %s voters: until it has all of them, the death of one node may stop the cluster", has, want)
 	}
+	if _, err := c.doOnce(ctx, n.Addr, "PING"); err != nil && strings.HasPrefix(err.Error(), "BUSY ") {
+		r.errorf(n.Addr, "is busy with a script that does not end: SCRIPT KILL or FUNCTION KILL ends it, unless it has written")
+	}
 	repl, err := c.Fields(ctx, n.Addr, "INFO", "replication", "persistence")
 	if err != nil {
 		r.errorf(n.Addr, "%v", err)

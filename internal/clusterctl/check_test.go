@@ -26,6 +26,7 @@ func TestCheck(t *testing.T) {
 		{"uncovered", func(w *fakecluster.World) { w.Node(0).Disown(slots.Range{From: 5, To: 6}) }, "error  2 slots have no owner: 5-6", true},
 		{"unlinked", func(w *fakecluster.World) { w.Node(3).Unlink() }, "error n3 is not linked", true},
 		{"full disk", func(w *fakecluster.World) { w.Node(1).FillDisk() }, "error n1 cannot write its append-only file", true},
+		{"busy script", func(w *fakecluster.World) { w.Fail("PING", "BUSY Redis is busy running a script.") }, "error n0 is busy with a script", true},
 		{"blind", func(w *fakecluster.World) { w.Node(3).Isolate() }, "error n3 sees another topology than n0", true},
 		{"shard down", func(w *fakecluster.World) { w.Node(1).Kill() }, "error n1 is the primary of a shard that is down: 8192 slots are not served (8192-16383)", true},
 		{"failover under way", func(w *fakecluster.World) { w.Node(1).Suspect() }, "error n1 answers, but the cluster considers it failed (master,fail?)", true},

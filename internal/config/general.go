@@ -127,7 +127,7 @@ func (c *Config) observabilityDirectives() []*directive {
 		{name: "tracking-table-max-keys", value: integer(&c.TrackingMaxKeys, 0, maxInt), def: "1000000", effect: AtOnce,
 			help: "keys that clients with tracking have read and are remembered; above it, random keys are forgotten and their clients told that these have changed; 0: no limit"},
 		{name: "busy-reply-threshold", alias: "lua-time-limit", value: integer(&c.BusyAfterMillis, 0, maxInt), def: "5000", effect: AtOnce,
-			help: "milliseconds after which a script is busy: commands that would wait for it get BUSY, and SCRIPT KILL ends it; 0: never"},
+			help: "milliseconds after which a script is busy: PING and commands that would wait for it get BUSY, and SCRIPT KILL ends it; 0: never"},
 	}
 }
 

@@ -137,3 +137,23 @@ func TestHTTPNeedsCertificate(t *testing.T) {
 	admin.await("config set tls-auth-clients optional", "+OK")
 	want(without, 200, 200, 200)
 }
+
+// TestBusyScriptIsNoticed checks that PING and /readyz tell of a script without an end, even one that holds
+// no key.
+func TestBusyScriptIsNoticed(t *testing.T) {
+	web := freePort(t)
+	r, port := startForScripts(t, "--http-port", strconv.Itoa(web), "--busy-reply-threshold", "20")
+	defer r.end()
+	runner, other := dialScripts(t, port), dialScripts(t, port)
+	runner.send("eval", "while true do end", "0")
+	eventually(t, "BUSY", func() bool { return strings.HasPrefix(errorOf(other.do("ping")), "BUSY ") })
+	if status, text, err := fetch(web, "/readyz"); status != http.StatusServiceUnavailable || !strings.Contains(text, "failed scripts: ") {
+		t.Errorf("%d %q %v", status, text, err)
+	}
+	other.mustRun("script", "kill")
+	runner.reply()
+	other.mustRun("ping")
+	if status, text, err := fetch(web, "/readyz"); status != http.StatusOK {
+		t.Errorf("%d %q %v", status, text, err)
+	}
+}

@@ -82,6 +82,9 @@ func (n *Node) readyChecks(context.Context) []check {
 		checks = append(checks, check{"shutdown", false, "the node is shutting down"})
 	default:
 	}
+	if n.scripts.Busy(0) != nil {
+		checks = append(checks, check{"scripts", false, "a script has run for longer than busy-reply-threshold"})
+	}
 	if strings.Contains(n.reply("INFO", "replication"), "master_link_status:down") {
 		checks = append(checks, check{"replication", false, "the replica has no link to its primary"})
 	} else {

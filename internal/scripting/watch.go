@@ -187,7 +187,8 @@ func (m *machine) setWrote(wrote bool) {
 	w.wrote = wrote
 }
 
-// Busy returns the error of a command that would wait for a busy script, or nil.
+// Busy returns the error of a command that would wait for a busy script, or nil. Without shards it
+// returns that of any busy script.
 func (r *Runtime) Busy(shards engine.ShardMask) *resp.Error {
 	if r.busy.Load() == 0 {
 		return nil
@@ -195,7 +196,7 @@ func (r *Runtime) Busy(shards engine.ShardMask) *resp.Error {
 	for _, m := range r.machines() {
 		w := &m.watched
 		w.Lock()
-		busy := w.busy && engine.ShardMask(w.shards.Load())&shards != 0
+		busy := w.busy && (shards == 0 || engine.ShardMask(w.shards.Load())&shards != 0)
 		w.Unlock()
 		if busy {
 			return m.busyError()

@@ -195,6 +195,12 @@ func (s *Session) hello(out *resp.Writer) {
 }
 
 func runPing(c *command.Ctx) error {
+	// PING waits for no script, but BUSY is how Sentinel learns to send SCRIPT KILL, and how probes notice one.
+	if busy := session(c).srv.o.Conditions.Busy; busy != nil && !c.InExec {
+		if e := busy(0); e != nil {
+			return e
+		}
+	}
 	if s := session(c); c.Nested == nil && s.subs.any() && !c.Out.RESP3 && len(c.Args) <= 2 {
 		// In RESP2 the reply must look like a message.
 		c.Out.Array(2)

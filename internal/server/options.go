@@ -85,7 +85,7 @@ type Conditions struct {
 	// FewReplicas reports whether there are fewer good replicas than min-replicas-to-write.
 	FewReplicas func() bool
 	// Busy returns the error of a command that would wait for a script which runs far too long and
-	// holds one of the shards.
+	// holds one of the shards. Without shards it asks about all scripts.
 	Busy func(shards engine.ShardMask) *resp.Error
 	// Loading reports whether a data set is being loaded.
 	Loading func() bool
