@@ -16,10 +16,10 @@ UNITS     = $$($(GO) list $(PACKAGES) | grep -vFx "$$($(GO) list $(WHOLE))")
 AT_ONCE   ?= $$(($$(getconf _NPROCESSORS_ONLN) + 2))
 
 .DEFAULT_GOAL := build
-.PHONY: help build dev dev-down test test-long nemesis race lint fuzz bench bench-types bench-scripts bench-moves bench-faults bench-idle fmt image redis trivial
+.PHONY: help build dev dev-down test test-long test-arm64 qemu nemesis race lint fuzz bench bench-types bench-scripts bench-moves bench-faults bench-idle fmt image redis trivial
 
 help: ## list the targets
-	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## /  \1\t/' | expand -t 14
+	@grep -E '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/^([a-z0-9-]+):.*## /  \1\t/' | expand -t 14
 
 build: ## build bin/redwing, the server, and bin/clusterctl
 	CGO_ENABLED=0 $(GO) build -ldflags '$(LDFLAGS)' -o bin/redwing ./cmd/node
@@ -45,6 +45,10 @@ MINUTES   ?= 10
 nemesis: ## play random faults against real nodes: SEED= MINUTES= ROUNDS= MODE=async|sync PERSISTENCE=rdb|everysec|always BIN=folder
 	$(GO) test -count=1 -timeout 0 -v -run TestNemesis ./test/nemesis -nemesis.seed=$(or $(SEED),0) -nemesis.minutes=$(MINUTES) \
 	  -nemesis.rounds=$(or $(ROUNDS),0) -nemesis.mode=$(MODE) -nemesis.persistence=$(PERSISTENCE) -nemesis.bin=$(abspath $(BIN))
+
+ARM64     ?= $(UNITS)
+test-arm64: redis qemu ## run the unit tests for arm64 under qemu-user, ARM64=./internal/lua/...
+	GOARCH=arm64 $(GO) test -short -timeout 60m -exec qemu-aarch64 $(ARM64)
 
 race: export CGO_ENABLED = 1
 race: redis build ## run the tests with the race detector and checked arenas
@@ -111,4 +115,12 @@ redis:
 	  apt-get update -qq && DEBIAN_FRONTEND=noninteractive RUNLEVEL=1 apt-get install -y -qq redis-server redis-tools >/dev/null; \
 	else \
 	  echo "redis-server, redis-cli or redis-benchmark is missing: install the packages redis-server and redis-tools" >&2; exit 1; \
+	fi
+
+qemu:
+	@if command -v qemu-aarch64 >/dev/null; then exit 0; fi; \
+	if command -v apt-get >/dev/null && [ "$$(id -u)" = 0 ]; then \
+	  apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends qemu-user >/dev/null; \
+	else \
+	  echo "qemu-aarch64 is missing: install the package qemu-user" >&2; exit 1; \
 	fi

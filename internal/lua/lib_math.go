@@ -38,7 +38,7 @@ func newMathLibrary() *Table {
 		Member{"randomseed", numbers.seed},
 		Member{"sinh", ofOne(cmath.Sinh)},
 		Member{"sin", ofOne(cmath.Sin)},
-		Member{"sqrt", ofOne(math.Sqrt)},
+		Member{"sqrt", ofOne(cmath.Sqrt)},
 		Member{"tanh", ofOne(cmath.Tanh)},
 		Member{"tan", ofOne(cmath.Tan)},
 	)

@@ -123,6 +123,6 @@ func AppendHash(dst []byte, score float64) []byte {
 }
 
 // radians is written so that the compiler rounds as C does.
-func radians(deg float64) float64 { return deg * (math.Pi / 180) }
+func radians(deg float64) float64 { return float64(deg * (math.Pi / 180)) }
 
 func degrees(rad float64) float64 { return rad / (math.Pi / 180) }

@@ -34,7 +34,7 @@ func (a pair) add(b pair) pair {
 }
 
 func (a pair) mul(b pair) pair {
-	p := a.hi * b.hi
+	p := float64(a.hi * b.hi) // rounded here: arm64 would fuse the product into sumOf
 	e := math.FMA(a.hi, b.hi, -p)
 	e += float64(a.hi*b.lo) + float64(a.lo*b.hi)
 	return sumOf(p, e)

@@ -88,7 +88,7 @@ func (h *histogram) estimate() uint64 {
 		m     = float64(Registers)
 		q     = 64 - indexBits
 	)
-	z := m * tau((m-float64(h[q+1]))/m)
+	z := m * tau(float64((m-float64(h[q+1]))/m))
 	for j := q; j >= 1; j-- {
 		z += float64(h[j])
 		z *= 0.5

@@ -2,6 +2,10 @@ package cmath
 
 import "math"
 
+// On arm64 Go fuses a product with a following addition, even across statements and inlined calls,
+// and so rounds once where amd64 rounds twice. That breaks the error-free transformations below. An
+// explicit float64(...) forbids the fusion, so every product that meets an addition has one.
+
 // double2 is a number as the sum of two doubles, with about 105 bits. hi is the double nearest to
 // the sum.
 type double2 struct{ hi, lo float64 }
@@ -21,8 +25,16 @@ func sumOrdered(a, b float64) double2 {
 
 // product returns a*b exactly.
 func product(a, b float64) double2 {
-	p := a * b
+	p := float64(a * b)
 	return double2{p, math.FMA(a, b, -p)}
+}
+
+// horner returns c[0] + x*(c[1] + x*(c[2] + ...)).
+func horner(x float64, c ...float64) (y float64) {
+	for i := len(c) - 1; i >= 0; i-- {
+		y = c[i] + float64(x*y)
+	}
+	return y
 }
 
 func (x double2) neg() double2 { return double2{-x.hi, -x.lo} }
@@ -35,12 +47,12 @@ func (x double2) add(y double2) double2 {
 
 func (x double2) mul(y double2) double2 {
 	p := product(x.hi, y.hi)
-	return sumOrdered(p.hi, p.lo+(x.hi*y.lo+x.lo*y.hi))
+	return sumOrdered(p.hi, p.lo+(float64(x.hi*y.lo)+float64(x.lo*y.hi)))
 }
 
 func (x double2) scale(f float64) double2 {
 	p := product(x.hi, f)
-	return sumOrdered(p.hi, p.lo+x.lo*f)
+	return sumOrdered(p.hi, p.lo+float64(x.lo*f))
 }
 
 func (x double2) div(y double2) double2 {

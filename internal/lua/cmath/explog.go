@@ -51,14 +51,14 @@ func exp(x double2) float64 {
 	}
 	// e^x = 2^(n/32) * e^r, |r| < 0.011
 	n := math.RoundToEven(x.hi * (rootCount / math.Ln2))
-	r := sum(x.hi-n*(ln2High/rootCount), -n*(ln2Low/rootCount))
+	r := sum(x.hi-float64(n*(ln2High/rootCount)), float64(-n*(ln2Low/rootCount)))
 	r = sumOrdered(r.hi, r.lo+x.lo)
 	h := r.hi
-	rest := r.lo + h*h*(1./2+h*(1./6+h*(1./24+h*(1./120+h*(1./720+h*(1./5040+h/40320))))))
+	rest := r.lo + float64(h*h*horner(h, 1./2, 1./6, 1./24, 1./120, 1./720, 1./5040+h/40320))
 	root := &roots[int(n)&(rootCount-1)]
 	p := product(root.hi, h)
 	s := sumOrdered(root.hi, p.hi)
-	e := s.hi + (s.lo + (p.lo + root.lo + root.hi*rest))
+	e := s.hi + (s.lo + (p.lo + root.lo + float64(root.hi*rest)))
 	k := int(n) >> 5
 	if k < -1021 || k > 1023 {
 		return math.Ldexp(e, k)
@@ -105,11 +105,11 @@ func log(x float64) double2 {
 	half := product(h, h/-2)
 	step, e := &logSteps[int(n)-firstStep], float64(k)
 	// The large parts are added exactly, the errors and small parts as doubles.
-	a := sum(e*ln2High, step.hi)
+	a := sum(float64(e*ln2High), step.hi)
 	b := sum(a.hi, h)
 	c := sum(b.hi, half.hi)
-	cube := h * h * h * (1./3 - h*(1./4-h*(1./5-h*(1./6-h*(1./7-h*(1./8-h*(1./9-h/10)))))))
-	return sumOrdered(c.hi, cube+(a.lo+b.lo+c.lo+half.lo+r.lo*(1-h)+step.lo+e*ln2Low))
+	cube := float64(h * h * h * horner(-h, 1./3, 1./4, 1./5, 1./6, 1./7, 1./8, 1./9-h/10))
+	return sumOrdered(c.hi, cube+(a.lo+b.lo+c.lo+half.lo+float64(r.lo*(1-h))+step.lo+float64(e*ln2Low)))
 }
 
 // Log returns the natural logarithm of x.
@@ -150,6 +150,14 @@ func Log10(x float64) float64 {
 	e := float64(k)
 	low := float64(e*log2Low) + float64(perLn10*Log(z))
 	return low + float64(e*log2High)
+}
+
+// Sqrt returns the square root of x.
+func Sqrt(x float64) float64 {
+	if x < 0 {
+		return invalid() // the NaN of arm64 would be positive
+	}
+	return math.Sqrt(x)
 }
 
 // Pow returns x^y.

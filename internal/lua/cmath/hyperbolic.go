@@ -35,7 +35,7 @@ func Cosh(x float64) float64 {
 		return 1 + t*t/(2*(1+t))
 	case size < manyBits:
 		t := Exp(size)
-		return t/2 + 0.5/t
+		return float64(t/2) + 0.5/t
 	}
 	return halfExp(size)
 }

@@ -41,12 +41,12 @@ func sincos(x float64) (sin, cos double2, ok bool) {
 	if !(math.Abs(turns) <= maxTurns) {
 		return sin, cos, false
 	}
-	r := sum(x-turns*quarter1, -turns*quarter2)
-	r = r.add(product(-turns, quarter3)).add(double2{-turns * quarter4, 0})
+	r := sum(x-float64(turns*quarter1), float64(-turns*quarter2))
+	r = r.add(product(-turns, quarter3)).add(double2{float64(-turns * quarter4), 0})
 	square := r.mul(r)
 	h := square.hi
-	sin = r.mul(series(square, sinSeries, -1./39916800+h*(1./6227020800-h*(1./1307674368000-h/355687428096000))))
-	cos = series(square, cosSeries, 1./479001600-h*(1./87178291200-h*(1./20922789888000-h/6402373705728000)))
+	sin = r.mul(series(square, sinSeries, horner(h, -1./39916800, 1./6227020800, h/355687428096000-1./1307674368000)))
+	cos = series(square, cosSeries, horner(-h, 1./479001600, 1./87178291200, 1./20922789888000-h/6402373705728000))
 	switch int(turns) & 3 {
 	case 1:
 		return cos, sin.neg(), true
