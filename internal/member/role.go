@@ -82,7 +82,10 @@ func (c *Cluster) follow(v *topology.View, s *topology.Shard) {
 	if p == nil {
 		return // View.Check makes this impossible
 	}
-	c.data.Replication.Follow(replication.Target{Host: p.Addr.Host, Port: p.Addr.PortFor(c.o.Config.TLS.Replication.Get()), Identity: identityOf(v, s), Terms: v.TermCounter})
+	c.data.Replication.Follow(replication.Target{
+		Host: p.Addr.Host, Port: p.Addr.PortFor(c.o.Config.TLS.Replication.Get()), Identity: identityOf(v, s), Terms: v.TermCounter,
+		HandedOver: c.HandedOver(s.ID, c.data.Replication.Identity().Term),
+	})
 }
 
 // Relink makes a replica connect to the port of its primary that the configuration asks for now.

@@ -170,7 +170,7 @@ func (n *Node) buildServer() (err error) {
 		Conditions: server.Conditions{
 			OverMemory: n.reclaimer.OverMemory, FewReplicas: n.fewReplicas, Loading: n.isLoading, DiskError: n.saves.DeniesWrites,
 			WriteDelay: n.keyspace.WriteDelay, Unlogged: n.unlogged, ThrottleWriter: n.holdWriter,
-			Busy: n.scripts.Busy,
+			Busy: n.scripts.Busy, Deposed: n.repl.Deposed,
 		},
 		Links: n.links, Observe: n.observe, Zone: cfg.AvailabilityZone.Get,
 	}

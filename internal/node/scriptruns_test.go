@@ -472,3 +472,31 @@ func TestFullSyncDuringScript(t *testing.T) {
 	}
 	eventually(t, "the new data", func() bool { return other.do("get", "k") == "new" })
 }
+
+// TestWriteEndsAfterDemotion makes a primary a replica while it runs a script that has written. Its link must not
+// be up while it has that write.
+func TestWriteEndsAfterDemotion(t *testing.T) {
+	a, oldPort := startForScripts(t, "--repl-ping-replica-period", "3600", "--repl-diskless-sync-delay", "0")
+	defer a.end()
+	b, newPort := startForScripts(t, "--repl-ping-replica-period", "3600", "--repl-diskless-sync-delay", "0",
+		"--replicaof", "127.0.0.1", strconv.Itoa(oldPort))
+	defer b.end()
+	runner, old, successor := dialScripts(t, oldPort), dialScripts(t, oldPort), dialScripts(t, newPort)
+	has := func(c *scriptClient, text string) func() bool {
+		return func() bool { return strings.Contains(fmt.Sprint(c.do("info")), text) }
+	}
+	eventually(t, "the link", has(successor, "master_link_status:up"))
+	old.mustRun("set", "other", "v")
+	eventually(t, "the first write", has(successor, "keys=1"))
+	runner.send("eval", "redis.call('set',KEYS[1],'lost') repeat until redis.call('info','clients'):find('connected_clients:3')", "1", "k")
+	eventually(t, "the script's write", has(old, "keys=2"))
+	successor.mustRun("replicaof", "no", "one")
+	old.mustRun("replicaof", "127.0.0.1", strconv.Itoa(newPort))
+	eventually(t, "PSYNC", has(successor, "connected_slaves:1"))
+	dialScripts(t, oldPort) // ends the script
+	runner.reply()
+	eventually(t, "the new link", has(old, "master_link_status:up"))
+	if got := old.do("get", "k"); got != nil {
+		t.Errorf("the link is up, and k is %v", got)
+	}
+}

@@ -43,7 +43,7 @@ func (r *Replication) cron() {
 		r.checkReplicaLocked(rc, now, set)
 	}
 	r.countGoodLocked()
-	r.o.Log.AllowLocalWrites(set.ServeWritable)
+	r.o.Log.AllowLocalWrites(set.ServeWritable && !r.Deposed())
 	if r.isReplica.Load() {
 		return
 	}

@@ -80,7 +80,7 @@ func (r *Replication) Info(dst []byte) []byte {
 	offset := r.o.Log.Offset()
 	r.mu.Lock()
 	h, target, link := r.mu.data.history, r.mu.upstream.target, r.mu.upstream.link
-	up := link != nil && r.linkUp.Load()
+	up := link != nil && r.LinkUp()
 	failing := noFailover
 	if r.mu.failover != nil {
 		failing = r.mu.failover.state
@@ -204,7 +204,7 @@ func (r *Replication) role(c *command.Ctx) error {
 	}
 	offset := int64(-1)
 	switch {
-	case r.linkUp.Load():
+	case r.LinkUp():
 		state, offset = "connected", r.o.Log.Offset()
 	case link != nil && link.syncing.Load():
 		state = "sync"

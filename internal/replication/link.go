@@ -30,6 +30,8 @@ type Target struct {
 	Identity Identity
 	// Terms is the highest term that the cluster had given to any shard when it named this server.
 	Terms uint64
+	// HandedOver: this node was the primary, and has given all its writes to its successor.
+	HandedOver bool
 }
 
 // sameServer reports whether o names the same process.
@@ -372,6 +374,12 @@ func (pc *primaryConn) sync() error {
 // continueStream continues the stream at this node's offset.
 func (pc *primaryConn) continueStream(id ID) error {
 	r := pc.r
+	if r.demoted.Load() && !pc.l.awaitCommands() {
+		return context.Canceled
+	}
+	if r.o.Log.Refused() > 0 {
+		return errors.New("replication: a write has ended after this node's demotion")
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.mu.upstream.link != pc.l {
@@ -393,6 +401,8 @@ func (r *Replication) setLinkUpLocked(term uint64) {
 	r.mu.data.mayResume = true
 	r.mu.data.linkedTerm = max(r.mu.data.linkedTerm, term)
 	r.lastByteAt.Store(r.mono())
+	r.demoted.Store(false)
+	r.deposed.Store(false)
 	r.linkUp.Store(true)
 }
 

@@ -97,6 +97,8 @@ type Replication struct {
 
 	isReplica atomic.Bool // this node's role
 	linkUp    atomic.Bool // in sync with the upstream
+	demoted   atomic.Bool // it was a primary, and has not been in sync since
+	deposed   atomic.Bool // see Deposed
 	loading   atomic.Bool // the data are being replaced, or are incomplete since a full sync failed
 
 	lastByteAt   atomic.Int64 // clock.Mono of the newest byte of a stream in sync, 0: never
@@ -246,7 +248,7 @@ func (r *Replication) settings() Settings { return r.o.Settings().withDefaults()
 func (r *Replication) IsReplica() bool { return r.isReplica.Load() }
 
 // LinkUp reports whether this node is in sync with its primary.
-func (r *Replication) LinkUp() bool { return r.linkUp.Load() }
+func (r *Replication) LinkUp() bool { return r.linkUp.Load() && r.o.Log.Refused() == 0 }
 
 // Primary returns the address of the primary that this node follows, "host:port", or "" if it is one.
 func (r *Replication) Primary() string {
@@ -312,13 +314,21 @@ func (r *Replication) Follow(t Target) {
 	if r.mu.closed {
 		return
 	}
-	wasReplica := r.isReplica.Swap(true)
+	wasReplica := r.isReplica.Load()
+	if own := r.mu.data.identity; !wasReplica {
+		r.demoted.Store(true)
+		r.deposed.Store(r.o.Cluster && own.sameShard(t.Identity) && own.Term != t.Identity.Term && !t.HandedOver)
+	}
+	r.isReplica.Store(true)
 	if old := r.mu.upstream.target; old != nil && old.sameServer(t) && r.mu.upstream.link != nil {
 		r.mu.upstream.target = &t
 		return
 	}
 	r.mu.upstream.target = &t
 	if !wasReplica {
+		if r.Deposed() { // a write that ends now is no local write of a writable replica
+			r.o.Log.AllowLocalWrites(false)
+		}
 		r.o.Log.Seal(true)
 		// What this node wrote as a primary belongs to its own history, which the new primary may
 		// share (Redis keeps a "cached primary" made of itself for this).
@@ -399,6 +409,7 @@ func (r *Replication) Promote(ctx context.Context, identity Identity) error {
 	r.loading.Store(false)
 	r.o.Log.Seal(false)
 	r.isReplica.Store(false)
+	r.deposed.Store(false)
 	r.mu.noReplicasSince = r.mono() // the other replicas have repl-backlog-ttl to connect to this node
 	r.countGoodLocked()
 	r.writeIdentityLocked()

@@ -355,9 +355,10 @@ func (s *Session) checkSubscribed(spec *command.Spec, _ [][]byte, flags command.
 }
 
 // checkStale refuses commands on a replica that has lost its primary, unless
-// replica-serve-stale-data is set.
+// replica-serve-stale-data is set, and reads on a deposed primary in any case.
 func (s *Session) checkStale(_ *command.Spec, _ [][]byte, flags command.Flags, p phase) (verdict, *resp.Error) {
-	if flags&command.Stale == 0 && !s.srv.o.Settings.ServeStale.Load() && !s.srv.o.Replica.LinkUp() {
+	if flags&command.Stale == 0 && !s.srv.o.Settings.ServeStale.Load() && !s.srv.o.Replica.LinkUp() ||
+		flags&command.ReadOnly != 0 && !s.srv.mayServeAsReplica() {
 		if p == nested {
 			return refuse, errStaleNested
 		}

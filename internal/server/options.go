@@ -87,6 +87,8 @@ type Conditions struct {
 	// Busy returns the error of a command that would wait for a script which runs far too long and
 	// holds one of the shards. Without shards it asks about all scripts.
 	Busy func(shards engine.ShardMask) *resp.Error
+	// Deposed reports whether this replica may have writes that the cluster has lost.
+	Deposed func() bool
 	// Loading reports whether a data set is being loaded.
 	Loading func() bool
 	// WriteDelay returns how long a write waits before it locks anything, so that the reader of a

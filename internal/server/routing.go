@@ -202,7 +202,14 @@ func (srv *Server) shardChannel(flags command.Flags) bool {
 }
 
 func (s *Session) access() Access {
-	return Access{ReadOnly: s.client.readOnly, Asking: s.client.asking}
+	return Access{ReadOnly: s.client.readOnly && s.srv.mayServeAsReplica(), Asking: s.client.asking}
+}
+
+// mayServeAsReplica reports whether reads may be served where the View names this node a replica. A former
+// primary may have lost writes, also in the moment before it takes its new role.
+func (srv *Server) mayServeAsReplica() bool {
+	deposed := srv.o.Conditions.Deposed
+	return deposed == nil || srv.isReplica() && !deposed()
 }
 
 // uncovered returns the error of a command that is refused because some slot has no owner. It is
