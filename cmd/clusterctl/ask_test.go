@@ -39,6 +39,7 @@ func commandLines(t *testing.T, w *fakecluster.World) (quiet, asks map[string][]
 			"config":     nil,
 			"config get": nil,
 			"users":      nil,
+			"voters":     nil,
 			"dev":        nil,
 			"dev up":     {"--dir", dir, "--node", filepath.Join(dir, "none"), "--port", "24990"},
 			"dev down":   {"--dir", filepath.Join(dir, "none")},
@@ -55,6 +56,8 @@ func commandLines(t *testing.T, w *fakecluster.World) (quiet, asks map[string][]
 			"import":      {"--from", other.Node(0).Addr},
 			"config set":  {"sync-writes", "always"},
 
+			"voters pin":   {to},
+			"voters unpin": nil,
 			"users set":    {"ann", "on"},
 			"users delete": {"bob"},
 		}
@@ -66,6 +69,7 @@ func TestHarmlessAsksNothing(t *testing.T) {
 	lone := fakecluster.Formed(t, 2, 0) // backup would wait for data of a replica
 	quiet, _ := commandLines(t, lone)
 	_, asks := commandLines(t, w)
+	w.Pin(w.Node(2)) // or unpin has nothing to do
 	const refusal = "confirm with --yes"
 	for name, args := range quiet {
 		if r := on(lone, append(strings.Fields(name), args...)...); strings.Contains(r.err, refusal) {

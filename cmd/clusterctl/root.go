@@ -77,7 +77,7 @@ cluster changed after the plan was made, 6 timeout.`,
 	root.AddCommand(
 		newCreate(g), newStatus(g), newNodes(g), newCheck(g), newAddNode(g), newRemoveNode(g),
 		newReshard(g), newFailover(g), newDrain(g), newRebalance(g), newMigrations(g), newBackup(g), newRestore(g), newImport(g), newConfig(g), newUsers(g), newDev(g),
-		newEvents(g), newRecover(g), newFinalizeUpgrade(g), newTop(g), newDoctor(g), newSupportBundle(g), newAssemble(g),
+		newEvents(g), newVoters(g), newRecover(g), newFinalizeUpgrade(g), newTop(g), newDoctor(g), newSupportBundle(g), newAssemble(g),
 	)
 	return root
 }

@@ -61,6 +61,12 @@ func PrintStatus(w io.Writer, s *Status) error {
 	}
 	alignRight(t, "keys", "memory", "lag")
 	t.Render()
+	if voters := s.votersText(); voters != "" {
+		if _, err := fmt.Fprintln(w); err != nil {
+			return err
+		}
+		return printHanging(w, "voters: ", voters)
+	}
 	return nil
 }
 

@@ -24,6 +24,9 @@ type Step struct {
 	Settings string `json:"settings,omitempty"`   // name, value, ... separated by spaces
 	User     string `json:"user,omitempty"`
 	Rules    string `json:"rules,omitempty"` // of ACL SETUSER, separated by spaces
+	// Voters are the addresses of the nodes to pin, and VoterIDs their ids.
+	Voters   []string `json:"voters,omitempty"`
+	VoterIDs []string `json:"voter_ids,omitempty"`
 	// Generation is that of the cluster when the plan was made.
 	Generation int64 `json:"generation,omitempty"`
 	Version    int64 `json:"protocol_version,omitempty"`
@@ -47,6 +50,7 @@ const (
 	RaiseVersion Action = "raise-version" // Node raises the protocol version of the cluster to Version
 	Forget       Action = "forget"        // Node removes Target from the cluster
 	Configure    Action = "configure"     // Node changes Settings of the whole cluster
+	PinVoters    Action = "pin-voters"    // Node makes Voters the pinned voters of the cluster
 	SetUser      Action = "set-user"      // Node applies Rules to User on all nodes
 	DeleteUser   Action = "delete-user"   // Node deletes User on all nodes
 	Verify       Action = "verify"        // wait until all members agree and accept commands
@@ -99,6 +103,11 @@ func (s Step) predicate() string {
 		return "is removed from the cluster"
 	case Configure:
 		return fmt.Sprintf("sets %s for the whole cluster", s.Settings)
+	case PinVoters:
+		if len(s.Voters) == 0 {
+			return "unpins all voters"
+		}
+		return "pins the voters " + strings.Join(s.Voters, ", ")
 	case SetUser:
 		return fmt.Sprintf("changes the user %s: %s", s.User, shortHashes(s.Rules))
 	case DeleteUser:

@@ -66,6 +66,8 @@ type NodeStatus struct {
 	// Protocol is the newest version of the cluster protocol that the node speaks.
 	Protocol *int64 `json:"protocol_version_max"`
 	Zone     orNull `json:"availability_zone"`
+	Voter    bool   `json:"voter"`
+	Pinned   bool   `json:"pinned"` // as a voter
 }
 
 // Status is an overview of the cluster. Members of shards that are down come first. Replicas follow
@@ -119,12 +121,14 @@ func ReadStatus(ctx context.Context, c *Conns, seed string) (*Status, error) {
 	}
 	out.Healthy, out.Protocol, out.upgrade = report.Healthy(), new(protocolIn(info).cluster), report.upgrade.pending()
 	c.inSync(ctx, st, seed, out.Nodes)
+	voters, pinned := votersIn(info)
 	offset := map[string]*int64{} // of primaries, by id
 	for i := range out.Nodes {    // a primary comes before its replicas
 		ns := &out.Nodes[i]
 		if newest, ok := report.upgrade.speaks[ns.ID]; ok {
 			ns.Protocol = &newest
 		}
+		ns.Voter, ns.Pinned = slices.Contains(voters, ns.ID), slices.Contains(pinned, ns.ID)
 		if ns.Role == "primary" {
 			offset[ns.ID] = ns.Offset
 			if ns.Keys != nil {

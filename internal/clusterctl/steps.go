@@ -31,6 +31,8 @@ func (s Step) apply(ctx context.Context, c *Conns) error {
 		return s.reset(ctx, c)
 	case Configure:
 		return s.configure(ctx, c)
+	case PinVoters:
+		return s.pinVoters(ctx, c)
 	case SetUser, DeleteUser:
 		return s.changeUser(ctx, c)
 	case Verify:

@@ -54,6 +54,8 @@ type Options struct {
 	// OnLease is called when LeaseUntil or LeaseDue has changed. It must not block or call
 	// the Driver.
 	OnLease func()
+	// OnDown is called when a result of Down has changed. It must not block or call the Driver.
+	OnDown func()
 }
 
 // Validate names every bad field.
@@ -349,6 +351,9 @@ func (d *Driver) setDown(ids []topology.NodeID) {
 	}
 	d.down.Store(&m)
 	d.updateOutages()
+	if d.o.OnDown != nil {
+		d.o.OnDown()
+	}
 }
 
 // logEvent writes an event into the event log and the log file.

@@ -325,7 +325,7 @@ func (c *Cluster) enter(ctx context.Context) error {
 	if m.driver, err = failover.New(failover.Options{
 		Self: m.self, Log: c.consensus, Transport: c.bus, Local: dataSide{c}, NodeTimeout: c.nodeTimeout,
 		ValidityFactor: func() int { return int(o.Config.ReplicaValidityFactor.Get()) },
-		Logger:         o.Logger, OnLease: c.leases.wake, OnEvent: c.noteEvent,
+		Logger:         o.Logger, OnLease: c.leases.wake, OnEvent: c.noteEvent, OnDown: c.consensus.DownChanged,
 	}); err != nil {
 		return err
 	}

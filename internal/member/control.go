@@ -104,11 +104,21 @@ func (c *Cluster) Failover(ctx context.Context, mode cluster.FailoverMode) error
 	if m == nil {
 		return errNotStarted
 	}
+	if mode == cluster.FailoverGraceful {
+		soon, cancel := context.WithTimeout(ctx, c.nodeTimeout()/3) // the rest is for the failover
+		defer c.consensus.PrepareTakeover(soon)()
+		cancel()
+	}
 	return m.driver.Failover(ctx, [...]topology.PromoteMode{
 		cluster.FailoverGraceful: topology.PromoteGraceful,
 		cluster.FailoverForce:    topology.PromoteForce,
 		cluster.FailoverTakeover: topology.PromoteTakeover,
 	}[mode])
+}
+
+// PinVoters replaces the set of nodes that vote whenever they are up.
+func (c *Cluster) PinVoters(ctx context.Context, nodes []topology.NodeID) error {
+	return c.propose(ctx, topology.PinVoters{Header: header(), Nodes: nodes})
 }
 
 // Recover makes this node the only voter of a cluster that has lost most of them.

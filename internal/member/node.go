@@ -84,6 +84,9 @@ func (c *Cluster) Release(ctx context.Context) error {
 	return nil
 }
 
+// Resign hands this node's vote on before the process ends.
+func (c *Cluster) Resign(ctx context.Context) { c.consensus.Resign(ctx) }
+
 // RunsAs returns the id under which failover and slot moves run; "" if they do not run.
 func (c *Cluster) RunsAs() topology.NodeID {
 	if m := c.member.Load(); m != nil {

@@ -112,6 +112,9 @@ func TestPasswordOfCluster(t *testing.T) {
 	}
 	// No voter is left: nothing changes, and the node goes on with what it has.
 	do = login(r, "two")
+	if got := login(p, "two")("CONFIG", "SET", "shutdown-timeout", "0"); got != "OK" { // so it keeps its vote
+		t.Fatal(got)
+	}
 	p.end()
 	if got := do("ACL", "SETUSER", "x", "on"); !strings.HasPrefix(got, "-ERR nothing was changed") {
 		t.Error(got)

@@ -35,6 +35,9 @@ func (s *Shutdown) leave(ctx context.Context, mode Mode) error {
 	if !handOver && o.Shard != nil {
 		s.release(ctx, mode)
 	}
+	if o.Shard != nil && !mode.Now && o.Limit() > 0 {
+		o.Shard.Resign(ctx)
+	}
 	return nil
 }
 

@@ -23,6 +23,7 @@ func (n *leavingNode) Save(context.Context, Mode) error { time.Sleep(n.saveFor);
 func (n *leavingNode) OwnsSlots() bool                  { return n.primary }
 func (n *leavingNode) IsPrimary() bool                  { return n.primary }
 func (n *leavingNode) Release(context.Context) error    { n.primary = false; return nil }
+func (n *leavingNode) Resign(context.Context)           {}
 func (n *leavingNode) Clients() int                     { return n.clients }
 func (n *leavingNode) CloseIdle(time.Duration)          { n.closes++ }
 func (n *leavingNode) RetrySuspended()                  {}

@@ -38,6 +38,8 @@ type Shard interface {
 	IsPrimary() bool
 	// Release gives the shard up, to a replica if there is one.
 	Release(ctx context.Context) error
+	// Resign hands the node's vote to another node, if it has one. It cannot be taken back.
+	Resign(ctx context.Context)
 }
 
 // Clients are the connections of the node's server.

@@ -15,6 +15,8 @@ func Describe(e Entry) string {
 		return fmt.Sprintf("node %.8s incarnation %d removed", e.Node, e.Incarnation)
 	case Lead:
 		return fmt.Sprintf("node %.8s leads in raft term %d", e.Node, e.RaftTerm)
+	case PinVoters:
+		return plural(len(e.Nodes), "voter") + " pinned"
 	case SetVoters:
 		return fmt.Sprintf("%d voters", len(e.Voters))
 	case AssignSlots:

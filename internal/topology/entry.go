@@ -31,6 +31,7 @@ const (
 	KindNoteEvent        Kind = "NoteEvent"
 	KindAcceptLosses     Kind = "AcceptLosses"
 	KindRaiseVersion     Kind = "RaiseVersion"
+	KindPinVoters        Kind = "PinVoters"
 	KindBatch            Kind = "Batch"
 )
 

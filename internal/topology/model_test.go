@@ -253,6 +253,9 @@ func (r *stream) entry() Entry {
 			return e
 		}
 		if r.IntN(3) == 0 {
+			return PinVoters{h, []NodeID{id, s.Primary}[:r.IntN(3)]}
+		}
+		if r.IntN(3) == 0 {
 			return AcceptLosses{h, r.near(r.v.Index)}
 		}
 		return BumpEpoch{h, s.ID}

@@ -19,6 +19,8 @@ type Node struct {
 	// Voter: the node votes in the log. This copies raft's configuration for people;
 	// decisions use raft's own.
 	Voter bool `json:"voter,omitempty"`
+	// Pinned: an operator wants the node to vote (PinVoters).
+	Pinned bool `json:"pinned,omitempty"`
 	// Priority is replica-priority: the lowest is promoted first, and 0 only by an order.
 	Priority int `json:"priority"`
 	// Databases is the node's number of databases; 0: one.

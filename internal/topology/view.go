@@ -255,28 +255,6 @@ func (v *View) IsReplica(node NodeID) bool {
 	return s != nil && s.Primary != node
 }
 
-// Voters returns the ids of the voters, sorted.
-func (v *View) Voters() []NodeID {
-	var out []NodeID
-	for i := range v.Nodes {
-		if v.Nodes[i].Voter {
-			out = append(out, v.Nodes[i].ID)
-		}
-	}
-	return out
-}
-
-// VotersFor returns how many voters a cluster of n nodes has.
-func VotersFor(n int) int {
-	switch {
-	case n <= 2:
-		return 1
-	case n <= 4:
-		return 3
-	}
-	return 5
-}
-
 // MayLead reports whether the current run of n may become the primary of s if only in-sync
 // copies may: it must be in the in-sync set. If no run of the set is alive, because every
 // node of it has announced another run, any node of the set may. A copy outside the set may

@@ -21,6 +21,7 @@ type World struct {
 		changes []string
 		polls   int    // listings until a job has completed
 		stuck   bool   // no job completes
+		pinned  string // ids, separated by commas
 		losses  string // lines of CLUSTER INFO
 		fail    map[string]string
 		onJob   func() // called once, when the next job starts
@@ -198,4 +199,11 @@ func (w *World) membersLocked(n *Node) []*Node {
 		}
 	}
 	return out
+}
+
+// Pin makes n the only node that is pinned as a voter.
+func (w *World) Pin(n *Node) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.mu.pinned = n.ID
 }

@@ -75,7 +75,8 @@ func TestInfo(t *testing.T) {
 		"cluster_stats_messages_sent:11\r\ncluster_stats_messages_received:22\r\ntotal_cluster_links_buffer_limit_exceeded:0\r\n" +
 		"redwing_cluster_id:" + "9999999999999999999999999999999999999999" + "\r\nredwing_cluster_generation:1\r\n" +
 		"redwing_protocol_version:1\r\nredwing_protocol_version_max:2\r\nredwing_view_index:42\r\n" +
-		"redwing_shard_term:4\r\nredwing_voters:1\r\nredwing_voters_wanted:3\r\nredwing_quorum:%d\r\nredwing_open_moves:1\r\nredwing_shards_down:0\r\n" +
+		"redwing_shard_term:4\r\nredwing_voters:1\r\nredwing_voters_wanted:3\r\n" +
+		"redwing_voter_ids:" + "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa" + "\r\nredwing_pinned_voter_ids:\r\nredwing_quorum:%d\r\nredwing_open_moves:1\r\nredwing_shards_down:0\r\n" +
 		"redwing_data_losses:1\r\nredwing_loss0:node=" + "cccccccccccccccccccccccccccccccccccccccc" + ",slots=100,keys=12,time_ms=5000,given_up=false,accepted=false\r\n" +
 		"redwing_bus_dropped_cluster:1\r\nredwing_bus_dropped_malformed:2\r\n"
 	r.is("cluster info", fmt.Sprintf(want, "fail", 1)) // slots without owner
@@ -268,6 +269,12 @@ func TestMembership(t *testing.T) {
 	r.is("cluster reset HARD", "OK")
 	r.is("cluster flushslots", "OK")
 	r.asked("meet 127.0.0.1 7001 17001", "meet ::1 7001 8001", "forget d", "reset false", "reset true", "del 0-99 200")
+
+	r.is("cluster pin-voters "+id("b")+" "+id("d"), "OK")
+	r.is("cluster pin-voters", "OK")
+	r.is("cluster pin-voters "+id("b")+" x", "-ERR Unknown node x")
+	r.is("cluster pin-voters"+strings.Repeat(" "+id("b"), 12), "-ERR At most 11 voters can be pinned")
+	r.asked("pin [b d]", "pin []")
 
 	r.is("cluster replicate no one", "OK") // it is a primary
 	r.asked()

@@ -52,6 +52,8 @@ type Control interface {
 	// Detach makes this replica the primary of a shard of its own, without keys and slots.
 	Detach(ctx context.Context) error
 	Forget(ctx context.Context, node topology.NodeID) error
+	// PinVoters replaces the set of nodes that vote whenever they are up.
+	PinVoters(ctx context.Context, nodes []topology.NodeID) error
 	Reset(ctx context.Context, hard bool) error
 	// Recover makes this node the only voter of its cluster, which must be in this generation
 	// and have lost most of its voters.

@@ -69,6 +69,10 @@ func (f *fakeControl) AddSlotTo(_ context.Context, s slots.Slot, to topology.Sha
 func (f *fakeControl) GiveSlot(_ context.Context, s slots.Slot, to topology.ShardID) error {
 	return f.note("give %d to %s", s, to[:1])
 }
+func (f *fakeControl) PinVoters(_ context.Context, nodes []topology.NodeID) error {
+	return f.note("pin %.1s", nodes)
+}
+
 func (f *fakeControl) AcceptLosses(context.Context) error { return f.note("accept losses") }
 func (f *fakeControl) BumpEpoch(context.Context) error    { return f.note("bump") }
 func (f *fakeControl) Meet(_ context.Context, h string, p, b int) error {

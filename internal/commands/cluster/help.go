@@ -55,6 +55,8 @@ func help(c *command.Ctx) error {
 		"NODES",
 		"    Return cluster configuration seen by node. Output format:",
 		"    <id> <ip:port@bus-port[,hostname]> <flags> <master> <pings> <pongs> <epoch> <link> <slot> ...",
+		"PIN-VOTERS [<node-id> ...]",
+		"    Make these nodes voters whenever they are up. Without a node, the cluster chooses all voters.",
 		"REPLICATE (<node-id>|NO ONE)",
 		"    Configure current node as replica to <node-id>, or a replica as an empty primary.",
 		"RAISE-VERSION <version>",

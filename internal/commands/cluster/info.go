@@ -54,7 +54,9 @@ func (d *Deps) info(c *command.Ctx) error {
 	field("redwing_view_index", s.view.Index)
 	field("redwing_shard_term", s.shard().Term)
 	field("redwing_voters", len(s.view.Voters()))
-	field("redwing_voters_wanted", topology.VotersFor(len(s.view.Nodes)))
+	field("redwing_voters_wanted", s.view.VotersWanted(nil))
+	field("redwing_voter_ids", joinIDs(s.view.Voters()))
+	field("redwing_pinned_voter_ids", joinIDs(s.view.PinnedVoters()))
 	quorum := 0
 	if d.Control.HasQuorum() {
 		quorum = 1
@@ -83,6 +85,14 @@ func (d *Deps) info(c *command.Ctx) error {
 	}
 	c.Out.Verbatim("txt", b.String())
 	return nil
+}
+
+func joinIDs(ids []topology.NodeID) string {
+	words := make([]string, len(ids))
+	for i, id := range ids {
+		words[i] = string(id)
+	}
+	return strings.Join(words, ",")
 }
 
 func (d *Deps) myID(c *command.Ctx) error {

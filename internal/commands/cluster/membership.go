@@ -118,6 +118,23 @@ func (d *Deps) replicate(c *command.Ctx) error {
 	return d.change(c, func(ctx context.Context) error { return d.Control.Replicate(ctx, n.ID) })
 }
 
+// pinVoters is CLUSTER PIN-VOTERS [node-id ...]. It replaces the set of pinned voters, and replies when
+// the log has the new one. The votes move after that.
+func (d *Deps) pinVoters(c *command.Ctx) error {
+	view := d.localView().view
+	var ids []topology.NodeID
+	for _, id := range c.Args[2:] {
+		n := view.Node(topology.NodeID(id))
+		if n == nil {
+			return unknownNode(id)
+		}
+		if ids = append(ids, n.ID); len(ids) > topology.MaxVoters {
+			return resp.NewError("ERR At most " + strconv.Itoa(topology.MaxVoters) + " voters can be pinned")
+		}
+	}
+	return d.change(c, func(ctx context.Context) error { return d.Control.PinVoters(ctx, ids) })
+}
+
 // recoverTimeout limits a RECOVER, which first looks for the lost voters.
 const recoverTimeout = 20 * time.Second
 

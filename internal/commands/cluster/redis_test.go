@@ -23,6 +23,7 @@ func TestTableAgainstRedis(t *testing.T) {
 	known := map[string]string{
 		"cluster|cancelslotmigrations command": "absent present", // Valkey 9
 		"cluster|accept-losses command":        "absent present", // of Redwing
+		"cluster|pin-voters command":           "absent present", // of Redwing
 		"cluster|events command":               "absent present", // of Redwing
 		"cluster|flushslot command":            "absent present",
 		"cluster|getslotmigrations command":    "absent present",

@@ -83,6 +83,7 @@ func (d *Deps) specs() []command.Spec {
 			sub("myshardid", 2, read, d.myShardID, "7.2.0", "Returns the shard ID of a node.", unstable),
 			// As in Valkey 9. redis-cli --cluster create asks replicas that have just begun to load.
 			sub("nodes", 2, readLoad, d.nodes, "3.0.0", "Returns the cluster configuration for a node.", unstable),
+			sub("pin-voters", -2, change, d.pinVoters, "7.2.0", "Names the nodes that vote whenever they are up.", nil),
 			sub("raise-version", 3, change, d.raiseVersion, "7.2.0", "Raises the protocol version of the cluster after an upgrade.", nil),
 			sub("recover", 4, admin|command.NoScript|command.OffLoop, d.recover, "7.2.0", "Recovers a cluster that has lost most of its voters.", nil),
 			sub("replicas", 3, admin, d.replicas, "5.0.0", "Lists the replica nodes of a master node.", unstable),

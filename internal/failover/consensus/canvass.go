@@ -74,6 +74,9 @@ func (h *helper) giveUp(candidate topology.NodeID) {
 
 // help answers a candidate, which may be this node.
 func (c *Consensus) help(m *member, candidate topology.NodeID, q canvassCall) bool {
+	if q.Last.Index < c.View().Index {
+		return false // it lacks a committed entry, which a voter that is still catching up may lack too
+	}
 	leader := c.Leader()
 	if lost := c.missed.Load(); lost != nil && *lost == leader {
 		leader = ""

@@ -174,7 +174,7 @@ func settled(t *testing.T, nodes []*node, size int) {
 	t.Helper()
 	eventually(t, 20*time.Second, "voters and equal views", func() bool {
 		v := nodes[0].c.View()
-		if len(v.Nodes) != size || len(v.Voters()) != topology.VotersFor(size) {
+		if len(v.Nodes) != size || len(v.Voters()) != v.VotersWanted(nil) {
 			return false
 		}
 		for _, n := range nodes {
@@ -191,7 +191,7 @@ func settled(t *testing.T, nodes []*node, size int) {
 				members++
 			}
 		}
-		return members == topology.VotersFor(size)
+		return members == v.VotersWanted(nil)
 	})
 }
 

@@ -33,8 +33,8 @@ type Options struct {
 	// Continues waits until it is known which earlier runs this one continues
 	// (topology.UpdateNode), and returns them. Default: none.
 	Continues func(ctx context.Context) []topology.RunID
-	// Down reports whether a node is known to be dead. Nothing waits for such a node.
-	// Default: none is.
+	// Down reports whether a node is known to be dead. Nothing waits for such a node, and it
+	// loses its vote at once (DownChanged). Default: none is.
 	Down func(topology.NodeID) bool
 	// NodeTimeout is cluster-node-timeout. 0: topology.DefaultNodeTimeout.
 	NodeTimeout time.Duration
@@ -57,6 +57,7 @@ type Options struct {
 	speaks          topology.Versions
 	openStores      func(dir string, l *zap.Logger) (stores, error)
 	voterDeadAfter  time.Duration
+	voterGoneAfter  time.Duration
 	reopenAfter     time.Duration
 	leaderlessAfter time.Duration
 	abrupt          bool // Close does not transfer the leadership
@@ -79,6 +80,9 @@ func (o *Options) setDefaults() error {
 	if o.Users == nil {
 		o.Users = func() []topology.User { return nil }
 	}
+	if o.Down == nil {
+		o.Down = func(topology.NodeID) bool { return false }
+	}
 	if o.Serving == nil {
 		o.Serving = func(bool) {}
 	}
@@ -93,6 +97,9 @@ func (o *Options) setDefaults() error {
 	}
 	if o.voterDeadAfter == 0 {
 		o.voterDeadAfter = voterDeadAfter
+	}
+	if o.voterGoneAfter == 0 {
+		o.voterGoneAfter = voterGoneAfter
 	}
 	if o.reopenAfter == 0 {
 		o.reopenAfter = reopenAfter
@@ -136,9 +143,12 @@ type Consensus struct {
 	missed      atomic.Pointer[topology.NodeID] // the leader that this voter has lost; nil: none
 	leaderHint  atomic.Pointer[topology.NodeID]
 	onElection  atomic.Pointer[func()]
-	lifecycle   chan struct{} // held while forming, joining, resetting or opening raft
-	wake        chan struct{} // wakes maintainVoters
-	resubscribe chan struct{} // wakes subscribe, which may choose another source
+	leaving     atomic.Bool        // Resign was called
+	successor   atomic.Int32       // planned failovers to this node that are under way
+	reviews     chan chan struct{} // asks maintainVoters for a review; it closes the channel after that
+	lifecycle   chan struct{}      // held while forming, joining, resetting or opening raft
+	wake        chan struct{}      // wakes maintainVoters
+	resubscribe chan struct{}      // wakes subscribe, which may choose another source
 
 	// gate is held for reading while an entry is passed to raft, and for writing when the
 	// node begins to join. A barrier then waits for the entries that were passed before.
@@ -146,11 +156,10 @@ type Consensus struct {
 
 	mu struct {
 		sync.Mutex
-		state   state
-		leaving map[topology.NodeID]int64 // voters that are being removed, and until when
-		adding  string                    // raft id of the spare that is being added
-		silent  map[topology.NodeID]int64 // since when a voter does not answer
-		helper  helper
+		state    state
+		removing map[topology.NodeID]bool // nodes that are being removed from the cluster
+		adding   string                   // raft id of the spare that is being added
+		helper   helper
 	}
 	pub     publisher
 	dirLock *os.File // no other process may use the directory; nil until Open returns
@@ -189,10 +198,10 @@ func open(o Options) (*Consensus, error) {
 	c := &Consensus{
 		opt: o, bus: o.Bus, log: o.Logger.Named("consensus"), timing: raftTimingFor(o.NodeTimeout),
 		lifecycle: make(chan struct{}, 1), wake: make(chan struct{}, 1), resubscribe: make(chan struct{}, 1),
+		reviews: make(chan chan struct{}),
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
-	c.mu.leaving = map[topology.NodeID]int64{}
-	c.mu.silent = map[topology.NodeID]int64{}
+	c.mu.removing = map[topology.NodeID]bool{}
 	c.pub.init()
 	if s.Phase == phaseRecovering {
 		if s, err = finishRecovery(o.Dir, s); err != nil {

@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"context"
+	"math/rand/v2"
 	"net"
 	"slices"
 	"strconv"
@@ -34,6 +35,21 @@ func (c *Consensus) findMembers() {
 		})
 	}
 	wg.Wait()
+}
+
+// findVoters asks a random member for its View, and returns at once. Only voters send a View stream,
+// and all that this node knows may have been replaced while it was away.
+func (c *Consensus) findVoters() {
+	self := c.Self()
+	others := slices.DeleteFunc(slices.Clone(c.View().Nodes), func(n topology.Node) bool { return n.ID == self })
+	if len(others) == 0 {
+		return
+	}
+	c.spawn(func() {
+		ctx, cancel := context.WithTimeout(c.ctx, callTimeout)
+		defer cancel()
+		c.pullFrom(ctx, others[rand.IntN(len(others))].ID)
+	})
 }
 
 // hints returns bus addresses at which members may be: the seeds, members that have called this

@@ -35,7 +35,8 @@ type member struct {
 	wg     sync.WaitGroup
 	closed chan struct{} // closed when the member closes
 
-	leaderlessSince int64 // since when no leader is known; only maintainVoters uses it
+	leaderlessSince int64         // since when no leader is known; only maintainVoters uses it
+	invitations     atomic.Uint64 // how often a leader has begun to add this node (onStartRaft)
 
 	lastElection atomic.Pointer[election] // last election of this node
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/hashicorp/raft"
+	"go.uber.org/zap"
 
 	"github.com/redwingdb/redwing/internal/bus"
 	"github.com/redwingdb/redwing/internal/clock"
@@ -19,7 +20,8 @@ func (c *Consensus) checkMembership(m *member) {
 		m.leaderlessSince = clock.Mono()
 		return
 	}
-	if clock.Mono()-m.leaderlessSince < int64(c.opt.leaderlessAfter) {
+	invitations := m.invitations.Load()
+	if invitations > 0 && clock.Mono()-m.leaderlessSince < int64(c.opt.leaderlessAfter) {
 		return // it has just been added, or the leader has just died
 	}
 	if c.View().Node(c.Self()) == nil || slices.Contains(c.View().Voters(), c.Self()) {
@@ -32,9 +34,16 @@ func (c *Consensus) checkMembership(m *member) {
 		if err != nil || !r.Leader {
 			continue
 		}
-		if !r.Known {
-			c.log.Info("another voter has replaced this node while it was away")
-			c.onStopRaft(bus.Peer{}, raftIDCall{string(m.id)})
+		if r.Known || !c.lock(c.ctx) {
+			return
+		}
+		defer c.unlock()
+		if c.member() != m || m.invitations.Load() != invitations {
+			return // the leader has begun to add this node since its answer
+		}
+		c.log.Info("another voter has replaced this node while it was away")
+		if err := c.leaveRaft(string(m.id)); err != nil {
+			c.log.Warn("raft log not closed", zap.Error(err))
 		}
 		return
 	}
@@ -57,7 +66,7 @@ func (c *Consensus) onMembership(_ bus.Peer, q raftIDCall) (membershipReply, err
 }
 
 func (c *Consensus) onStatus(bus.Peer, struct{}) (statusReply, error) {
-	r := statusReply{Index: c.View().Index, Lost: c.lost.Load()}
+	r := statusReply{Index: c.View().Index, Lost: c.lost.Load(), Leaving: c.leaving.Load(), Successor: c.successor.Load() > 0}
 	if m := c.member(); m != nil && !m.guard.failed.Load() {
 		r.Running, r.RaftID, r.Term, r.Last = true, string(m.id), m.raft.CurrentTerm(), m.raft.LastIndex()
 	}
@@ -82,7 +91,13 @@ func (c *Consensus) onStartRaft(_ bus.Peer, q raftIDCall) (struct{}, error) {
 			return struct{}{}, err
 		}
 	}
-	return struct{}{}, c.startMember(true)
+	if err := c.startMember(true); err != nil {
+		return struct{}{}, err
+	}
+	if m := c.member(); m != nil {
+		m.invitations.Add(1)
+	}
+	return struct{}{}, nil
 }
 
 // onStopRaft closes them: this node has left raft's configuration.
@@ -93,13 +108,21 @@ func (c *Consensus) onStopRaft(_ bus.Peer, q raftIDCall) (struct{}, error) {
 		return struct{}{}, ErrClosed
 	}
 	defer c.unlock()
+	return struct{}{}, c.leaveRaft(q.RaftID)
+}
+
+// leaveRaft stops raft, if this node has that id. Intact stores are kept, because the node may be added
+// again under the same id. With an empty log it would then vote for anyone, also for a former voter that
+// returns with a configuration from before the removal, and those two could be a majority of that
+// configuration. REQUIRES: c.lifecycle held.
+func (c *Consensus) leaveRaft(raftID string) error {
 	s := c.stateCopy()
-	if s.raftID() != q.RaftID || s.Phase != phaseNone {
-		return struct{}{}, errNotMember
+	if s.raftID() != raftID || s.Phase != phaseNone {
+		return errNotMember
 	}
 	s.Member = false
 	if err := c.setState(s); err != nil {
-		return struct{}{}, err
+		return err
 	}
-	return struct{}{}, c.stopMember(true)
+	return c.stopMember(c.lost.Load())
 }

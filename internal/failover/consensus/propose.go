@@ -94,13 +94,18 @@ func (c *Consensus) pull(index uint64) {
 		if c.View().Index >= index || ctx.Err() != nil {
 			return
 		}
-		data, err := c.bus.Call(ctx, string(n), callView, encode(awaitCall{c.View().Index}))
-		if err != nil || len(data) <= 2 {
-			continue
-		}
-		if v, err := topology.DecodeView(data); err == nil {
-			c.publish(v, 0, nil)
-		}
+		c.pullFrom(ctx, n)
+	}
+}
+
+// pullFrom takes the View of a member if that is newer.
+func (c *Consensus) pullFrom(ctx context.Context, n topology.NodeID) {
+	data, err := c.bus.Call(ctx, string(n), callView, encode(awaitCall{c.View().Index}))
+	if err != nil || len(data) <= 2 {
+		return
+	}
+	if v, err := topology.DecodeView(data); err == nil {
+		c.publish(v, 0, nil)
 	}
 }
 
@@ -234,6 +239,9 @@ func (c *Consensus) answerAsLeader(ctx context.Context, kind uint8, data []byte)
 	if m == nil || m.leads() == nil {
 		return proposeReply{NotLeader: true, Leader: c.Leader()}
 	}
+	if kind == callReview {
+		return c.awaitReview(ctx, m)
+	}
 	if kind == callFresh {
 		// A committed barrier of this term proves that no other node leads.
 		if err := m.raft.Barrier(attemptTimeout).Error(); err != nil {
@@ -248,7 +256,7 @@ func (c *Consensus) answerAsLeader(ctx context.Context, kind uint8, data []byte)
 	}
 	if rm, ok := removal(e); ok {
 		again := c.demote(ctx, m, rm)
-		defer c.clearLeaving(rm.Node) // after it was applied or refused
+		defer c.endRemoval(rm.Node)
 		if again != nil {
 			return *again
 		}
@@ -335,7 +343,7 @@ func (c *Consensus) Settle(ctx context.Context, index uint64) {
 	self := c.Self()
 	var wg sync.WaitGroup
 	for _, n := range c.View().Nodes {
-		if n.ID == self || c.opt.Down != nil && c.opt.Down(n.ID) {
+		if n.ID == self || c.opt.Down(n.ID) {
 			continue
 		}
 		wg.Go(func() {

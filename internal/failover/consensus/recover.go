@@ -100,6 +100,14 @@ func (c *Consensus) checkNoQuorum(ctx context.Context) error {
 	if _, err := c.Fresh(soon); err == nil {
 		return ErrHasQuorum
 	}
+	if c.majorityAnswers(ctx) {
+		return ErrHasQuorum
+	}
+	return nil
+}
+
+// majorityAnswers reports whether raft runs on a majority of the voters.
+func (c *Consensus) majorityAnswers(ctx context.Context) bool {
 	voters := c.Voters()
 	working := make(chan bool, len(voters))
 	for _, id := range voters {
@@ -120,10 +128,7 @@ func (c *Consensus) checkNoQuorum(ctx context.Context) error {
 			n++
 		}
 	}
-	if n > len(voters)/2 {
-		return ErrHasQuorum
-	}
-	return nil
+	return n > len(voters)/2
 }
 
 // newestView returns the newest View of this node and all members that answer.

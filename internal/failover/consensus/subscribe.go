@@ -25,6 +25,7 @@ func (c *Consensus) subscribe() {
 	fails, searched := 0, int64(0)
 	search := func() {
 		if now := clock.Mono(); fails >= searchAfter && now-searched >= int64(searchEvery) {
+			c.findVoters()
 			c.findMembers()
 			searched = clock.Mono()
 		}

@@ -88,6 +88,23 @@ const (
 	// leaderlessAfter is how long a member knows no leader before it asks whether raft's
 	// configuration still has it.
 	leaderlessAfter = 3 * time.Second
-	// voterDeadAfter is the silence after which a voter is replaced.
-	voterDeadAfter = 60 * time.Second
+	// voterDeadAfter is the silence after which a voter is replaced even if it is not known to be down.
+	// It is also how long the voters stay as they are for a failover.
+	voterDeadAfter = 3 * time.Second
+	// voterGoneAfter is the silence after which a voter is removed although no node can replace it. It
+	// is longer than a restart takes.
+	voterGoneAfter = 10 * time.Second
+	// reviewAgain is the pause between two reviews of the voters while a node is missing.
+	reviewAgain = 500 * time.Millisecond
+	// downTimeout limits a call to a node that is down.
+	downTimeout = 50 * time.Millisecond
+	// firstLeaseTime is how long the voters stay as they are after a promotion, so that the first lease
+	// of the new primary does not compete with a change.
+	firstLeaseTime = 50 * time.Millisecond
+	// startTimeout is how long a spare may take to open its stores.
+	startTimeout = 3 * time.Second
+	// maxUnfit is the longest pause between two attempts to make the same process a voter.
+	maxUnfit = 30 * time.Second
+	// handOverTimeout is how long a node that shuts down waits until another node has its vote.
+	handOverTimeout = 2 * time.Second
 )

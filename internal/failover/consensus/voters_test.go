@@ -1,131 +1,113 @@
 package consensus
 
 import (
-	"fmt"
-	"math/rand/v2"
 	"slices"
 	"testing"
+	"time"
 
-	"github.com/hashicorp/raft"
-
+	"github.com/redwingdb/redwing/internal/bus"
 	"github.com/redwingdb/redwing/internal/topology"
 )
 
-func voterOf(name, zone string) server {
-	return server{id: raft.ServerID(name + "/1"), node: topology.NodeID(name), zone: zone, voter: true, member: true}
+// follower returns a voter that neither leads nor has slots, and the other nodes.
+func follower(nodes []*node) (*node, []*node) {
+	i := 1 + slices.IndexFunc(nodes[1:], func(n *node) bool { return n.c.IsMember() && !n.c.IsLeader() })
+	return nodes[i], slices.Delete(slices.Clone(nodes), i, i+1)
 }
 
-func spareOf(name, zone string) server {
-	s := voterOf(name, zone)
-	s.voter = false
-	return s
-}
+// patient keeps the silence of a voter from being a reason to replace it.
+func patient(o *Options) { o.voterDeadAfter, o.voterGoneAfter = time.Hour, time.Hour }
 
-func bad(s server) server  { s.unusable = true; return s }
-func lost(s server) server { s.unusable, s.lost = true, true; return s }
-func self(s server) server { s.self = true; return s }
-func gone(s server) server { s.member = false; return s }
-
-func TestNextStep(t *testing.T) {
-	a, b, c, d := self(voterOf("a", "1")), voterOf("b", "2"), voterOf("c", "3"), voterOf("d", "1")
-	x, y, z := spareOf("x", "1"), spareOf("y", "4"), spareOf("z", "2")
-	cases := []struct {
-		name    string
-		servers []server
-		nodes   int
-		spares  []server
-		want    string
-	}{
-		{"one of one", []server{a}, 1, nil, " "},
-		{"one of two", []server{a}, 2, []server{x}, " "},
-		{"two more for three", []server{a}, 3, []server{x, y}, "add y"},
-		{"not to two when only one answers", []server{a}, 3, []server{x}, " "},
-		{"the third", []server{a, b}, 3, []server{x}, "add x"},
-		{"another zone first", []server{a, b}, 4, []server{x, z, y}, "add y"},
-		{"five from five on", []server{a, b, c}, 5, []server{x, y}, "add y"},
-		{"not to four", []server{a, b, c}, 5, []server{x}, " "},
-		{"down to one", []server{a, b, c}, 2, nil, "remove c"},
-		{"never the leader itself", []server{self(voterOf("z", "9")), b}, 2, nil, "remove b"},
-		{"dead voter replaced", []server{a, b, bad(c)}, 4, []server{x}, "add x instead of c/1"},
-		{"dead voter without a spare stays", []server{a, b, bad(c)}, 3, nil, " "},
-		{"lost store without a spare goes and comes again", []server{a, b, lost(c)}, 3, nil, "remove c"},
-		{"lost store with a spare", []server{a, b, lost(c)}, 4, []server{x}, "add x instead of c/1"},
-		{"removed node goes", []server{a, b, gone(c)}, 2, nil, "remove c"},
-		{"spare left over", []server{a, b, c, spareOf("x", "1")}, 4, nil, "remove x"},
-		{"leaving leader hands over", []server{bad(a), b, c, d}, 4, nil, "transfer a"},
-		{"the one voter leaves", []server{bad(a)}, 2, []server{x}, "add x"},
-		{"and then hands over", []server{bad(a), voterOf("x", "1")}, 2, nil, "transfer a"},
+func awaitVoters(t *testing.T, at *node, want ...*node) {
+	t.Helper()
+	var ids []topology.NodeID
+	for _, n := range want {
+		ids = append(ids, n.id())
 	}
-	for _, tc := range cases {
-		s := nextStep(tc.servers, tc.nodes, tc.spares)
-		got := fmt.Sprint(s.what, " ", s.node)
-		if s.replaces != "" {
-			got += fmt.Sprint(" instead of ", s.replaces)
-		}
-		if got != tc.want {
-			t.Errorf("%s: %q, want %q", tc.name, got, tc.want)
-		}
-	}
+	slices.Sort(ids)
+	eventually(t, 30*time.Second, "the wanted voters", func() bool { return slices.Equal(at.c.View().Voters(), ids) })
 }
 
-// TestVoterSetsConverge: from any start, the steps lead to the right number of usable
-// voters and end there. The leader stays a voter, and no voter is removed without need.
-func TestVoterSetsConverge(t *testing.T) {
-	seed := rand.Uint64()
-	rng := rand.New(rand.NewPCG(seed, 0))
-	for round := range 2000 {
-		n := 1 + rng.IntN(9)
-		var servers, spares []server
-		for i := range n {
-			s := voterOf(fmt.Sprint("n", i), fmt.Sprint(rng.IntN(3)))
-			switch {
-			case i == 0:
-				servers = append(servers, self(s))
-			case rng.IntN(2) == 0:
-				s.unusable = rng.IntN(4) == 0
-				servers = append(servers, s)
-			default:
-				s.voter = false
-				spares = append(spares, s)
-			}
+// TestResign: another node gets the vote of a follower that shuts down, and then that of the leader.
+func TestResign(t *testing.T) {
+	t.Parallel()
+	nodes := cluster(t, 4, patient)
+	first, rest := follower(nodes)
+	first.c.Resign(t.Context())
+	awaitVoters(t, first, rest...)
+	first.shutdown()
+	first.boot(first.addr)
+	settled(t, nodes, 4)
+	second := leader(t, nodes)
+	second.c.Resign(t.Context())
+	awaitVoters(t, first, slices.DeleteFunc(nodes, func(n *node) bool { return n == second })...)
+}
+
+// TestNewIDAtVotersAddress: the voter is gone, however short its silence has been.
+func TestNewIDAtVotersAddress(t *testing.T) {
+	t.Parallel()
+	old, rest := follower(cluster(t, 4, patient))
+	old.kill()
+	old.dir = t.TempDir()
+	old.boot(old.addr)
+	awaitVoters(t, rest[0], rest...)
+}
+
+// TestOnlyPrimaryOutlivesReplicas: the votes of replicas that are gone come back with them.
+func TestOnlyPrimaryOutlivesReplicas(t *testing.T) {
+	t.Parallel()
+	nodes := cluster(t, 3, func(o *Options) { o.voterDeadAfter, o.voterGoneAfter = time.Second, time.Second })
+	nodes[1].kill()
+	awaitVoters(t, nodes[0], nodes[0])
+	nodes[2].kill()
+	if _, err := nodes[0].c.Propose(within(t, 30*time.Second), bump(nodes[0].c.View())); err != nil {
+		t.Fatal(err)
+	}
+	for _, n := range nodes[1:] {
+		n.boot(n.addr)
+	}
+	settled(t, nodes, 3)
+}
+
+// TestAllVotersReplaced: pinned nodes become the only voters, and a node that was away meanwhile finds them.
+func TestAllVotersReplaced(t *testing.T) {
+	t.Parallel()
+	nodes := cluster(t, 7)
+	pin := func(nodes []*node) {
+		t.Helper()
+		var e topology.PinVoters
+		for _, n := range nodes {
+			e.Nodes = append(e.Nodes, n.id())
 		}
-		steps := 0
-		for ; steps < 40; steps++ {
-			s := nextStep(servers, n, spares)
-			if s.what == stepNone {
-				break
-			}
-			remove := func(id raft.ServerID) {
-				i := slices.IndexFunc(servers, func(x server) bool { return x.id == id })
-				if servers[i].self {
-					t.Fatalf("seed %d round %d: the leader was removed", seed, round)
-				}
-				servers = slices.Delete(servers, i, i+1)
-			}
-			switch s.what {
-			case stepAdd:
-				i := slices.IndexFunc(spares, func(x server) bool { return x.id == s.id })
-				added := spares[i]
-				spares = slices.Delete(spares, i, i+1)
-				if s.replaces != "" {
-					remove(s.replaces)
-				}
-				added.voter = true
-				servers = append(servers, added)
-			case stepRemove:
-				remove(s.id)
-			default:
-				t.Fatalf("seed %d round %d: %v", seed, round, s)
-			}
+		if _, err := nodes[0].c.Propose(within(t, 30*time.Second), e); err != nil {
+			t.Fatal(err)
 		}
-		good := 0
-		for _, s := range servers {
-			if !s.unusable {
-				good++
-			}
-		}
-		if steps == 40 || good > topology.VotersFor(n) || good < topology.VotersFor(n) && len(spares) > 1 {
-			t.Fatalf("seed %d round %d: %d steps, %d good voters of %d nodes, %d spares left", seed, round, steps, good, n, len(spares))
-		}
+		awaitVoters(t, nodes[0], nodes...)
+	}
+	pin(nodes[:3])
+	settled(t, nodes, 7)
+	absent := nodes[6]
+	absent.shutdown()
+	pin(nodes[3:6])
+	settled(t, nodes[:6], 7)
+	absent.boot(absent.addr)
+	awaitVoters(t, absent, nodes[3:6]...)
+}
+
+// TestFormerVoterRemembers: a node that becomes a voter again has its term and its log from the first moment.
+func TestFormerVoterRemembers(t *testing.T) {
+	t.Parallel()
+	former, rest := follower(cluster(t, 4, patient))
+	before, _ := former.c.statusOf(former.id(), false)
+	former.c.Resign(t.Context())
+	eventually(t, 30*time.Second, "the end of its raft", func() bool { return !former.c.IsMember() })
+	for _, n := range rest {
+		n.kill()
+	}
+	if _, err := former.c.onStartRaft(bus.Peer{}, raftIDCall{before.RaftID}); err != nil {
+		t.Fatal(err)
+	}
+	if now, _ := former.c.statusOf(former.id(), false); now.Term < before.Term || now.Last < before.Last {
+		t.Errorf("%+v, and before its removal %+v", now, before)
 	}
 }

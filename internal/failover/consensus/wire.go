@@ -21,6 +21,7 @@ const (
 	callView
 	callMembership
 	callCanvass
+	callReview // from topology.Version2 on
 )
 
 // Calls between nodes that may belong to different clusters, or to none.
@@ -44,7 +45,7 @@ func (e *RefusalError) Error() string { return e.Text }
 // Unwrap returns the topology error of the code.
 func (e *RefusalError) Unwrap() error { return topology.ErrorFromCode(e.Code) }
 
-// proposeReply answers callPropose, callFresh and openJoin.
+// proposeReply answers callPropose, callFresh, callReview and openJoin.
 type proposeReply struct {
 	Index     uint64          `json:"index,omitempty"`
 	Code      string          `json:"code,omitempty"` // a refusal
@@ -82,6 +83,10 @@ type statusReply struct {
 	Term    uint64 `json:"term"`
 	Last    uint64 `json:"last"`  // index of its log
 	Index   uint64 `json:"index"` // of the View
+	// Leaving: the process is about to end (Resign). Successor: the node is about to take over from its
+	// primary (PrepareTakeover).
+	Leaving   bool `json:"leaving,omitempty"`
+	Successor bool `json:"successor,omitempty"`
 }
 
 // raftIDCall names the membership that the leader means, so that a late call for an earlier
@@ -202,6 +207,7 @@ func (c *Consensus) handle() {
 	c.bus.HandleRPC(callView, answering(c.onView))
 	c.bus.HandleRPC(callMembership, answering(c.onMembership))
 	c.bus.HandleRPC(callCanvass, answering(c.onCanvass))
+	c.bus.HandleRPC(callReview, answering(c.onReview))
 	c.bus.HandleOpen(openInfo, answering(c.onInfo))
 	c.bus.HandleOpen(openForm, answering(c.onForm))
 	c.bus.HandleOpen(openJoinMe, answering(c.onJoinMe))
@@ -212,7 +218,7 @@ func (c *Consensus) handle() {
 
 func (c *Consensus) unhandle() {
 	c.bus.Handle(bus.ProtoView, nil)
-	for k := callPropose; k <= callCanvass; k++ {
+	for k := callPropose; k <= callReview; k++ {
 		c.bus.HandleRPC(k, nil)
 	}
 	for k := openInfo; k <= openView; k++ {
