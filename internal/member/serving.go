@@ -80,6 +80,20 @@ func (c *Cluster) HeldAny() slots.Hold { return c.o.Holds.HeldAny() }
 // AwaitAny is AwaitHold for commands that touch every slot.
 func (c *Cluster) AwaitAny(wake func()) { c.o.Holds.AwaitAny(wake) }
 
+// Unattached returns a slot that this node owns as a primary although its keys are still staged.
+// While nothing is held it costs one atomic load.
+func (c *Cluster) Unattached() (slot slots.Slot, ok bool) {
+	staged := c.o.Holds.Staged()
+	if staged == nil {
+		return 0, false
+	}
+	self := c.consensus.Self()
+	if s := c.consensus.View().ShardOf(self); s != nil && s.Primary == self {
+		return staged.FirstIn(&s.Slots)
+	}
+	return 0, false
+}
+
 // Endpoint returns the host that clients are told for a node, as
 // cluster-preferred-endpoint-type says.
 func (c *Cluster) Endpoint(n *topology.Node) string {

@@ -30,6 +30,7 @@ type Holds struct {
 type holdTable struct {
 	writes, all slots.Set  // all is part of writes
 	undecided   slots.Set  // part of all
+	staged      slots.Set  // part of all
 	allSlots    slots.Hold // the strongest hold that is not of staged slots
 	throttles   []throttle
 }
@@ -60,6 +61,8 @@ const (
 	// nor the new owner redirects clients before it is known who serves the slots: the other node
 	// would send them back.
 	undecidedSlots
+	// proposedSlots are staged and undecided: their CommitMove is proposed.
+	proposedSlots
 )
 
 type holdWaiter struct {
@@ -87,6 +90,14 @@ func (h *Holds) Held(slot slots.Slot) slots.Hold {
 // as FLUSHALL.
 func (h *Holds) HeldAny() slots.Hold {
 	return h.table.Load().allSlotsHold()
+}
+
+// Staged returns the slots that are staged, or nil if nothing is held. The set is immutable.
+func (h *Holds) Staged() *slots.Set {
+	if t := h.table.Load(); t != nil {
+		return &t.staged
+	}
+	return nil
 }
 
 // AwaitHold calls wake once when the hold on slot may have become weaker, or at once if
@@ -216,8 +227,11 @@ func (h *Holds) unionLocked() *holdTable {
 		t.writes.Union(&p.set)
 		if p.hold == slots.HoldAll {
 			t.all.Union(&p.set)
-			if p.of == undecidedSlots {
+			if p.of == undecidedSlots || p.of == proposedSlots {
 				t.undecided.Union(&p.set)
+			}
+			if p.of == stagedSlots || p.of == proposedSlots {
+				t.staged.Union(&p.set)
 			}
 		}
 		if p.of != stagedSlots {

@@ -238,7 +238,7 @@ func (s *Staging) removeSlots(name string, gone *slots.Set) {
 // any moment.
 func (s *Staging) holdUndecided(name string) {
 	if set, ok := s.remaining(name); ok {
-		s.holds.set(stageHolder(name), &set, slots.HoldAll, undecidedSlots)
+		s.holds.set(stageHolder(name), &set, slots.HoldAll, proposedSlots)
 	}
 }
 

@@ -50,6 +50,7 @@ type fakeCluster struct {
 	lease     atomic.Int64
 	hold      atomic.Int32
 	undecided atomic.Bool
+	staged    atomic.Bool // the hold is that of staged slots, which HeldAny leaves out
 	holdWakes chan func()
 	// leaseBy is until when a missing lease may come, 0: it will not.
 	leaseBy    atomic.Int64
@@ -80,9 +81,15 @@ func (f *fakeCluster) AwaitLease(_ topology.ShardID, _ uint64, wake func()) int6
 func (f *fakeCluster) Held(slots.Slot) slots.Hold          { return slots.Hold(f.hold.Load()) }
 func (f *fakeCluster) Undecided(slots.Slot) bool           { return f.undecided.Load() }
 func (f *fakeCluster) AwaitHold(_ slots.Slot, wake func()) { f.holdWakes <- wake }
-func (f *fakeCluster) HeldAny() slots.Hold                 { return slots.Hold(f.hold.Load()) }
-func (f *fakeCluster) AwaitAny(wake func())                { f.holdWakes <- wake }
-func (f *fakeCluster) Endpoint(n *topology.Node) string    { return hostOf(n) }
+func (f *fakeCluster) HeldAny() slots.Hold {
+	if f.staged.Load() {
+		return slots.HoldNone
+	}
+	return slots.Hold(f.hold.Load())
+}
+func (f *fakeCluster) Unattached() (slots.Slot, bool)   { return 0, f.staged.Load() }
+func (f *fakeCluster) AwaitAny(wake func())             { f.holdWakes <- wake }
+func (f *fakeCluster) Endpoint(n *topology.Node) string { return hostOf(n) }
 func (f *fakeCluster) Freshen(wake func()) bool {
 	f.pulled = wake
 	return f.pulling

@@ -48,6 +48,9 @@ type Cluster interface {
 	// HeldAny and AwaitAny are Held and AwaitHold for commands that touch every slot.
 	HeldAny() slots.Hold
 	AwaitAny(wake func())
+	// Unattached returns a slot that this node owns as a primary although its keys are still staged.
+	// AwaitHold tells when they are attached.
+	Unattached() (slot slots.Slot, ok bool)
 	// Endpoint returns the host by which clients reach a node, or "" if they are to keep the
 	// one that they use.
 	Endpoint(n *topology.Node) string

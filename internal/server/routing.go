@@ -240,17 +240,19 @@ func (s *Session) recheck(flags command.Flags) (verdict, *resp.Error) {
 		s.wake()
 		return postpone, nil
 	}
-	hold := cl.Held(s.req.route.slot)
-	if s.req.spec.Has(command.RunsQueue) || flags&command.RunsCommands != 0 && s.ctx.Held == s.ctx.Keyspace.AllShards() {
-		hold = cl.HeldAny() // it may contain a FLUSHALL
-	}
-	if hold.Parks(flags&(command.Write|command.MayReplicate) != 0) {
+	writes := flags&(command.Write|command.MayReplicate) != 0
+	if hold := cl.Held(s.req.route.slot); hold.Parks(writes) {
 		if hold == slots.HoldThrottled {
 			s.await(retry)
 		} else {
 			s.await(suspended)
 		}
 		cl.AwaitHold(s.req.route.slot, s.wake)
+		return postpone, nil
+	}
+	// A transaction or a script may also contain a command on every slot, such as FLUSHALL.
+	anySlot := s.req.spec.Has(command.RunsQueue) || flags&command.RunsCommands != 0 && s.ctx.Held == s.ctx.Keyspace.AllShards()
+	if anySlot && s.awaitAllSlots(cl.HeldAny().Parks(writes)) {
 		return postpone, nil
 	}
 	if !s.req.route.open {
@@ -296,12 +298,29 @@ func (s *Session) anyCrossesDatabases() bool {
 // recheckKeyless is recheck for a command without keys. One that changes every slot waits while
 // any slot is held.
 func (s *Session) recheckKeyless(flags command.Flags) verdict {
-	if flags&(command.Write|command.RunsCommands) == 0 || s.srv.cluster.HeldAny() == slots.HoldNone {
-		return pass
+	writes := flags&(command.Write|command.RunsCommands) != 0
+	if (writes || flags&command.ReadOnly != 0) && s.awaitAllSlots(writes && s.srv.cluster.HeldAny() != slots.HoldNone) {
+		return postpone
 	}
-	s.await(suspended)
-	s.srv.cluster.AwaitAny(s.wake)
-	return postpone
+	return pass
+}
+
+// awaitAllSlots suspends a command on every slot if a hold applies to it (held), or while this
+// primary owns a slot whose keys are still staged: DBSIZE and SCAN would miss these keys, and they
+// would survive a FLUSHALL.
+func (s *Session) awaitAllSlots(held bool) (waits bool) {
+	cl := s.srv.cluster
+	if held {
+		s.await(suspended)
+		cl.AwaitAny(s.wake)
+		return true
+	}
+	slot, waits := cl.Unattached()
+	if waits {
+		s.await(suspended)
+		cl.AwaitHold(slot, s.wake)
+	}
+	return waits
 }
 
 // leaseOver checks whether the lease ended before the current command had run as primary. Then

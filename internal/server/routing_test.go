@@ -153,6 +153,39 @@ func TestHeldSlot(t *testing.T) {
 	c.expect("-MOVED 15495 10.0.0.2:7002|-MOVED 15495 10.0.0.2:7002")
 }
 
+// A primary may own slots whose keys are still staged. Nothing runs on them before they are attached.
+func TestUnattachedSlot(t *testing.T) {
+	keyless := func(name string, flags command.Flags) command.Spec {
+		return command.Spec{Name: name, Arity: 1, Flags: flags, Shards: command.ShardsNone, Run: func(c *command.Ctx) error {
+			c.Out.OK()
+			return nil
+		}}
+	}
+	for _, tc := range []struct{ in, before, after string }{
+		{"incr a\r\n", "", ":1"},
+		{"multi\r\nincr a\r\nexec\r\n", "+OK|+QUEUED", "*1|:1"},
+		{"multi\r\nget a\r\nexec\r\n", "+OK|+QUEUED", "*1|$-1"},
+		{"multi\r\nreadall\r\nexec\r\n", "+OK|+QUEUED", "*1|+OK"},
+		{"ping\r\nreadall\r\n", "+PONG", "+OK"},
+		{"writeall\r\n", "", "+OK"},
+	} {
+		f := newFakeCluster(oneShardView())
+		c := newHarness(t, func(o *Options) { o.Cluster = f }, keyless("readall", command.ReadOnly), keyless("writeall", command.Write)).client()
+		f.hold.Store(int32(slots.HoldAll))
+		f.staged.Store(true)
+		c.feed(tc.in)
+		c.expect(tc.before)
+		if len(f.holdWakes) == 0 {
+			t.Fatalf("%q does not wait", tc.in)
+		}
+		f.hold.Store(int32(slots.HoldNone))
+		f.staged.Store(false)
+		(<-f.holdWakes)()
+		c.settle()
+		c.expect(tc.after)
+	}
+}
+
 // The new owner may not know yet that it owns the slot. It would send the client back.
 func TestClientsWaitForNewOwner(t *testing.T) {
 	f := newFakeCluster(splitView())

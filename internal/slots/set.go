@@ -86,6 +86,16 @@ func (s *Set) Intersects(other *Set) bool {
 	return false
 }
 
+// FirstIn returns the lowest slot that is in both sets.
+func (s *Set) FirstIn(other *Set) (slot Slot, ok bool) {
+	for i := range s {
+		if both := s[i] & other[i]; both != 0 {
+			return Slot(i<<6 + bits.TrailingZeros64(both)), true
+		}
+	}
+	return 0, false
+}
+
 // Contains reports whether every slot of other is in s.
 func (s *Set) Contains(other *Set) bool {
 	for i := range s {
