@@ -45,7 +45,8 @@ type watermarks struct {
 		at        failover.Position // of the last sample
 		last      failover.Position // a copy before it lacks a write
 		term      uint64            // the last term in which this run was the primary; 0: none
-		confirmed failover.Position // last, as far as the in-sync copies have it
+		acked     failover.Position // last, as far as this node may have acknowledged it
+		confirmed failover.Position // acked, as far as the in-sync copies have it
 		forFile   failover.Watermark
 	}
 }
@@ -100,7 +101,7 @@ func (w *watermarks) takeOver(term uint64, before failover.Position) {
 	if w.mu.last.Compare(before) > 0 {
 		w.mu.last = failover.Position{}
 	}
-	w.mu.term, w.mu.confirmed = term, failover.Position{}
+	w.mu.term, w.mu.acked, w.mu.confirmed = term, failover.Position{}, failover.Position{}
 	w.sampleLocked()
 	w.c.o.Keyspace.SignalNextWrite(w.wakes)
 }
@@ -142,7 +143,11 @@ func (w *watermarks) sampleLocked() {
 	if m.term == 0 || c.primaryTerm.Load() != m.term {
 		return
 	}
-	mark := failover.Watermark{Term: m.term, Position: m.last, NoKeys: c.o.Keyspace.Keys() == 0}
+	// With appendfsync always a write is not acknowledged before it is on disk, so a file without it lacks nothing.
+	if synced, on := c.o.Rewrites.File().Synced(); !on || synced >= m.last.Offset || c.o.Config.AppendFsync.Get() != "always" {
+		m.acked = m.last
+	}
+	mark := failover.Watermark{Term: m.term, Position: m.acked, NoKeys: c.o.Keyspace.Keys() == 0}
 	if mark != m.forFile {
 		m.forFile = mark
 		select {
@@ -150,8 +155,8 @@ func (w *watermarks) sampleLocked() {
 		default:
 		}
 	}
-	if c.sync.confirmedUpTo(m.last.Offset) {
-		m.confirmed = m.last
+	if c.sync.confirmedUpTo(m.acked.Offset) {
+		m.confirmed = m.acked
 	}
 	if mark.Position = m.confirmed; w.stated.Load() == nil || *w.stated.Load() != mark {
 		stated := mark
