@@ -67,6 +67,31 @@ func (s *Session) routeBlocked(spec *command.Spec, args [][]byte) Verdict {
 	return Route(at, spec.Flags, keys, s.access(), Lease{clock.Mono(), s.srv.leaseUntil}, nil)
 }
 
+// rerouteQueued is recheck for a command of a transaction that runs off the event loop. Any time may
+// have passed since EXEC was routed. The earlier commands have run, so this one cannot arrive again: it
+// fails if its slot has left or is in motion. REQUIRES: its shards owned.
+func (s *Session) rerouteQueued(q *queuedCommand) *resp.Error {
+	cl := s.srv.cluster
+	if cl == nil {
+		return nil
+	}
+	writes := q.spec.Flags&(command.Write|command.RunsCommands) != 0
+	if keys, _ := q.spec.AppendKeys(nil, q.args); len(keys) == 0 {
+		if _, unattached := cl.Unattached(); writes && (unattached || cl.HeldAny() != slots.HoldNone) {
+			return resp.ErrTryAgain
+		}
+		return nil
+	}
+	v := s.routeBlocked(q.spec, q.args)
+	if v.Kind != Serve {
+		return v.reply(cl.Endpoint, s.reach())
+	}
+	if hold := cl.Held(v.Slot); hold != slots.HoldThrottled && hold.Parks(writes) || v.Shard != nil && v.Shard.OpenSlotAt(v.Slot) != nil {
+		return resp.ErrTryAgain
+	}
+	return nil
+}
+
 // routed is how the current command was routed.
 type routed struct {
 	at     *localView // nil: it has no keys

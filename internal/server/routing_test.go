@@ -6,6 +6,7 @@ import (
 
 	"github.com/redwingdb/redwing/internal/clock"
 	"github.com/redwingdb/redwing/internal/command"
+	"github.com/redwingdb/redwing/internal/resp"
 	"github.com/redwingdb/redwing/internal/slots"
 	"github.com/redwingdb/redwing/internal/topology"
 )
@@ -183,6 +184,27 @@ func TestUnattachedSlot(t *testing.T) {
 		(<-f.holdWakes)()
 		c.settle()
 		c.expect(tc.after)
+	}
+}
+
+// A transaction with a command that waits for other nodes runs its commands one by one. A slot may be held, or
+// leave, between them.
+func TestSlotMovesDuringOffLoopTransaction(t *testing.T) {
+	for want, change := range map[string]func(*fakeCluster){
+		":1":                           func(*fakeCluster) {},
+		"-" + resp.ErrTryAgain.Error(): func(f *fakeCluster) { f.hold.Store(int32(slots.HoldWrites)) },
+		"-MOVED 3300 10.0.0.2:7002":    func(f *fakeCluster) { f.view.Store(splitView()) },
+	} {
+		f := newFakeCluster(oneShardView())
+		wait := command.Spec{Name: "meanwhile", Arity: 1, Flags: command.OffLoop, Shards: command.ShardsNone, Run: func(c *command.Ctx) error {
+			change(f)
+			c.Out.OK()
+			return nil
+		}}
+		c := newHarness(t, func(o *Options) { o.Cluster = f }, wait).client()
+		c.feed("multi\r\nmeanwhile\r\nincr b\r\nexec\r\n")
+		c.settle()
+		c.expect("+OK|+QUEUED|+QUEUED|*2|+OK|" + want)
 	}
 }
 

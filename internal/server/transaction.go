@@ -202,6 +202,11 @@ func (s *Session) execOffLoop() (offset int64, err error) {
 			s.conn.Do(func() { err = s.runQueued(c, q) })
 		default:
 			mask = s.ownForBlocked(mask)
+			if e := s.rerouteQueued(q); e != nil {
+				c.Keyspace.Disown(mask)
+				s.replyError(c.Out, len(c.Out.Buf), q.spec, e)
+				continue
+			}
 			run.Start(c)
 			c.Hold(mask)
 			err = s.runQueued(c, q)
