@@ -65,6 +65,9 @@ func (k *Keyspace) Evict(nowMillis int64, budget time.Duration) EvictResult {
 		k.recordOverLimit(false)
 		return EvictOK
 	}
+	if k.eviction.suspended.Load() > 0 {
+		return EvictOK
+	}
 	result := EvictRunning
 	for i := range k.eviction.evictors {
 		if e := &k.eviction.evictors[i]; e.mu.TryLock() {
@@ -75,6 +78,13 @@ func (k *Keyspace) Evict(nowMillis int64, budget time.Duration) EvictResult {
 	}
 	k.recordOverLimit(result != EvictOK)
 	return result
+}
+
+// SuspendEviction makes Evict delete nothing and report EvictOK until resume is called, once. It is for a
+// caller that adds memory which it can take back. The caller must watch OverLimit and do so.
+func (k *Keyspace) SuspendEviction() (resume func()) {
+	k.eviction.suspended.Add(1)
+	return func() { k.eviction.suspended.Add(-1) }
 }
 
 func (k *Keyspace) evictToLimitLocked(e *evictor, now, end int64) EvictResult {

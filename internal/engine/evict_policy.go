@@ -79,6 +79,7 @@ type eviction struct {
 	effectBytes atomic.Int64 // see EvictionEffectBytes
 	overSince   atomic.Int64 // clock.Mono() at which memory rose above its limit, 0: it is not over it
 	overNanos   atomic.Int64 // total time over the limit
+	suspended   atomic.Int32 // callers of SuspendEviction
 }
 
 const (

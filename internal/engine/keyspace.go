@@ -84,7 +84,7 @@ type Keyspace struct {
 	defrag      defrag
 
 	freeWaiters   atomic.Int32 // waits of WhenFreed that are not over
-	dropped       atomic.Int64 // see NoteDropped
+	moved         atomic.Int64 // see NoteMoved
 	expired       atomic.Int64 // keys deleted because they had expired
 	expiredFields atomic.Int64 // fields deleted because they had expired
 	expireNanos   atomic.Int64 // see Stats
@@ -192,6 +192,9 @@ func (k *Keyspace) StagingDB(db int) int {
 	return k.databases + db
 }
 
+// VisibleDB is the reverse of StagingDB.
+func (k *Keyspace) VisibleDB(db int) int { return db % k.databases }
+
 func (k *Keyspace) hidden(db int) bool { return db >= k.databases }
 
 // Len returns the number of keys of database db, including expired ones that are not
@@ -276,15 +279,15 @@ func (k *Keyspace) signalWrite() {
 	}
 }
 
-// NoteDropped counts n keys that were dropped because their slots belong to another cluster shard.
-// They are changes, but no writes: a file that still has these keys lacks nothing.
-func (k *Keyspace) NoteDropped(n int64) { k.dropped.Add(n) }
+// NoteMoved counts n keys that came or went with their slots. They are changes, but no writes: an
+// earlier file lacks nothing if it still has the keys that went, or has staged those that came.
+func (k *Keyspace) NoteMoved(n int64) { k.moved.Add(n) }
 
-// Changes returns the sum of what NoteChanges and NoteDropped have counted. It needs no lock. With all
+// Changes returns the sum of what NoteChanges and NoteMoved have counted. It needs no lock. With all
 // shards locked, as in AtPoint, the sum belongs exactly to the current data.
-func (k *Keyspace) Changes() int64 { return k.Writes() + k.dropped.Load() }
+func (k *Keyspace) Changes() int64 { return k.Writes() + k.moved.Load() }
 
-// Writes is Changes without NoteDropped.
+// Writes is Changes without NoteMoved.
 func (k *Keyspace) Writes() (n int64) {
 	for i := range k.shards {
 		n += k.shards[i].changes.Load()

@@ -1,8 +1,10 @@
 package engine
 
 import (
+	"cmp"
 	"errors"
 	"io"
+	"slices"
 
 	"github.com/redwingdb/redwing/internal/clock"
 	"github.com/redwingdb/redwing/internal/slots"
@@ -44,6 +46,9 @@ type SnapshotOptions struct {
 	// set locked. Everything that the effect log holds at that moment is in the snapshot,
 	// and everything later is not.
 	AtPoint func()
+	// Staged, if not nil, is called after AtPoint and says whether the snapshot also covers the
+	// staged keys. Their entries have the numbers of the hidden databases.
+	Staged func() bool
 	// QueueBytes bounds the records that writers have copied and the caller has not taken
 	// yet, in bytes; 0: 64 MiB. Values in spans and big collections are pinned, not copied.
 	// Of them only later changes count.
@@ -67,12 +72,13 @@ type SnapshotOptions struct {
 // reached them yet. So each key is returned exactly once, as it was at the snapshot point.
 // One goroutine uses a Snapshot.
 type Snapshot struct {
-	k     *Keyspace
-	slots *slots.Set
-	scans []*spaceScan // those that are not done
-	queue queue
-	batch *Batch // filled by the last Next; its pins are still to be released
-	spare [][]byte
+	k      *Keyspace
+	slots  *slots.Set
+	staged *slots.Set   // the slots that have staged keys; nil: none
+	scans  []*spaceScan // those that are not done
+	queue  queue
+	batch  *Batch // filled by the last Next; its pins are still to be released
+	spare  [][]byte
 }
 
 // Snapshot takes a snapshot: it locks the shards of the set, calls AtPoint and unlocks
@@ -103,27 +109,43 @@ func (k *Keyspace) Snapshot(o SnapshotOptions) (*Snapshot, error) {
 			k.snapshotBegun(held)
 		}
 	}()
-	for i := range k.shards {
-		if mask&(1<<i) == 0 {
-			continue
-		}
-		sh := &k.shards[i]
-		for db := range sh.spaces {
-			if db != o.DB && (o.DB != -1 || k.hidden(db)) {
-				continue
-			}
-			if sp := sh.spaces[db].Load(); sp != nil {
-				w := &spaceScan{snap: s, sh: sh, sp: sp, db: db}
-				sp.activeScans = append(sp.activeScans, activeScan{w, -1})
-				s.scans = append(s.scans, w)
-			}
+	for db := range 2 * k.databases {
+		if db == o.DB || o.DB == -1 && !k.hidden(db) {
+			s.scanLocked(mask, db)
 		}
 	}
 	if o.AtPoint != nil {
 		o.AtPoint()
 	}
+	if o.Staged != nil && o.Staged() && k.Staged() > 0 {
+		s.staged = &slots.Set{}
+		for slot := range slots.Slot(slots.Count) {
+			if k.SlotStaged(slot) > 0 {
+				s.staged.Add(slot)
+			}
+		}
+		for db := range k.databases {
+			s.scanLocked(mask, k.StagingDB(db))
+		}
+	}
+	slices.SortStableFunc(s.scans, func(a, b *spaceScan) int { return cmp.Compare(a.sh.index, b.sh.index) })
 	return s, nil
 }
+
+// scanLocked adds database db of the shards in mask to the snapshot. REQUIRES: these shards locked.
+func (s *Snapshot) scanLocked(mask ShardMask, db int) {
+	for i := range s.k.shards {
+		sh := &s.k.shards[i]
+		if sp := sh.spaces[db].Load(); sp != nil && mask&(1<<i) != 0 {
+			w := &spaceScan{snap: s, sh: sh, sp: sp, db: db}
+			sp.activeScans = append(sp.activeScans, activeScan{w, -1})
+			s.scans = append(s.scans, w)
+		}
+	}
+}
+
+// StagedSlots returns the slots that have staged keys in the snapshot (SnapshotOptions.Staged), or nil.
+func (s *Snapshot) StagedSlots() *slots.Set { return s.staged }
 
 // Next fills b with some entries: records that writers have copied, or else those of the
 // next bounded step of the scan. The entries are valid until the next call of Next or

@@ -76,6 +76,11 @@ func (c *Cluster) OpenSlot(ctx context.Context, slot slots.Slot, state topology.
 	if s == nil {
 		return topology.ErrUnknownNode
 	}
+	if m := c.member.Load(); m != nil && state == topology.Importing {
+		if err := m.mover.PrepareImport(ctx, slot); err != nil {
+			return err
+		}
+	}
 	return c.propose(ctx, topology.SetOpenSlot{Header: header(), Shard: s.ID, Slot: slot, State: state, Peer: peer})
 }
 

@@ -42,6 +42,7 @@ type Options struct {
 	Keyspace  *engine.Keyspace
 	Observers *command.Observers
 	Effects   *effects.Log
+	Saves     *persist.Saver
 	Rewrites  *persist.Rewriter
 	Holds     *migration.Holds
 	Staging   *migration.Staging
@@ -239,6 +240,7 @@ func (c *Cluster) Run(ctx context.Context) error {
 	changed, cancel := c.viewChanges()
 	defer cancel()
 	defer c.consensus.Subscribe(c.tellLosses)()
+	defer c.consensus.Subscribe(c.saveAfterMigrate)()
 	defer c.consensus.Subscribe(c.data.Server.ViewChanged)()
 	c.mu.Lock()
 	c.mu.ctx = ctx
@@ -335,7 +337,7 @@ func (c *Cluster) enter(ctx context.Context) error {
 		Dial: func(ctx context.Context, node topology.NodeID) (net.Conn, error) {
 			return c.bus.Dial(ctx, bus.ProtoMove, string(node))
 		},
-		Replicas: c.copies(), DataTerm: c.dataTerm,
+		Replicas: c.copies(), Files: moveFiles{c}, DataTerm: c.dataTerm,
 		WaitConfirmed: c.sync.settled, Refuses: c.data.RefusesWrites,
 		OnSlotsLeft: o.Observers.SlotsLeft, NodeTimeout: c.nodeTimeout, Logger: o.Logger,
 		RateBytes: o.Config.MoveRateBytes.Get, Dir: o.Config.Dir.Get,
@@ -399,11 +401,11 @@ func (c *Cluster) copies() migration.Replicas {
 	attached := &migration.LinkedReplicas{
 		States: func() (out []migration.ReplicaState) {
 			for _, r := range repl.Replicas() {
-				out = append(out, migration.ReplicaState{Online: r.Online, Offset: r.Offset, Silent: r.Lag})
+				out = append(out, migration.ReplicaState{Node: topology.NodeID(r.Node), Online: r.Online, Offset: r.Offset, Silent: r.Lag})
 			}
 			return out
 		},
-		FullSyncCount: repl.SyncSnapshots, Log: c.o.Effects, NodeTimeout: c.nodeTimeout,
+		StagelessSyncs: repl.SyncsWithoutStages, Log: c.o.Effects, NodeTimeout: c.nodeTimeout,
 	}
-	return loggedCopies{syncedCopies{attached, c.sync}, c.o.Config, c.o.Rewrites.File()}
+	return syncedCopies{attached, c.sync}
 }

@@ -10,9 +10,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/redwingdb/redwing/internal/clock"
-	"github.com/redwingdb/redwing/internal/config"
 	"github.com/redwingdb/redwing/internal/migration"
-	"github.com/redwingdb/redwing/internal/persist/aof"
 	"github.com/redwingdb/redwing/internal/replication"
 	"github.com/redwingdb/redwing/internal/replication/insync"
 	"github.com/redwingdb/redwing/internal/topology"
@@ -298,24 +296,6 @@ type syncedCopies struct {
 func (r syncedCopies) Confirm(ctx context.Context, offset int64) error {
 	if err := r.sync.confirm(ctx, offset); err != nil {
 		return err
-	}
-	return r.Replicas.Confirm(ctx, offset)
-}
-
-// loggedCopies adds this node's own append-only file if acknowledged means on disk: the source
-// drops the slots as soon as they have moved.
-type loggedCopies struct {
-	migration.Replicas
-	config *config.Config
-	file   *aof.AOF
-}
-
-// Confirm implements migration.Replicas.
-func (r loggedCopies) Confirm(ctx context.Context, offset int64) error {
-	if r.config.AppendFsync.Get() == "always" && r.file.State() == aof.On {
-		if err := r.file.AwaitSynced(ctx, offset); err != nil {
-			return err
-		}
 	}
 	return r.Replicas.Confirm(ctx, offset)
 }

@@ -47,7 +47,7 @@ func beginMove(ctx context.Context, v *topology.View, mover *migration.Mover, r 
 	if source == nil {
 		return "", topology.ErrNotOwner
 	}
-	return mover.Begin(ctx, source.ID, target.ID, r.Slots)
+	return mover.Begin(ctx, source.ID, target.ID, r.Slots, r.Waivers)
 }
 
 // Progress returns how far a job is, if this node takes or took part in it.
@@ -78,4 +78,23 @@ func (c *Cluster) CancelMove(ctx context.Context, job string) (cancelled bool, e
 		return false, nil
 	}
 	return err == nil, err
+}
+
+// PauseMoves stops slot moves into this node for a shutdown, or lets them go on.
+func (c *Cluster) PauseMoves(on bool) {
+	if m := c.member.Load(); m != nil {
+		m.mover.Pause(on)
+	}
+}
+
+// SettleMoves waits until no slot can come to this node any more, for at most the node timeout.
+// REQUIRES: PauseMoves(true).
+func (c *Cluster) SettleMoves(ctx context.Context) error {
+	m := c.member.Load()
+	if m == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.nodeTimeout())
+	defer cancel()
+	return m.mover.Settle(ctx)
 }

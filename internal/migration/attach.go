@@ -6,12 +6,13 @@ import (
 	"github.com/redwingdb/redwing/internal/effects"
 	"github.com/redwingdb/redwing/internal/engine"
 	"github.com/redwingdb/redwing/internal/slots"
+	"github.com/redwingdb/redwing/internal/topology"
 )
 
 // attach makes the slots of a stage this node's own, one data shard at a time, and tells
-// the replicas. If a replica was fully synced since the stage began (fullSyncs differs from
-// before), that replica lacks the staged records, so they are sent again. A full sync takes
-// its snapshot under the shard locks, so the comparison holds while one is held.
+// the replicas. If a full sync has left the stage out (cuts differs from before), that replica lacks
+// the staged records, so they are sent again. A full sync takes its snapshot under the shard
+// locks, so the comparison holds while one is held.
 func (m *Mover) attach(tag Tag, name string, cuts func() uint64, before uint64) {
 	ks := m.o.Keyspace
 	set, ok := m.o.Staging.remaining(name)
@@ -65,29 +66,33 @@ func (m *Mover) resendSlot(tag Tag, name string, slot slots.Slot) {
 	m.o.Log.Append(&block)
 }
 
-// dropMovedSlots drops slots that have left this node by a committed move, here and, by an
-// effect, at the replicas. The engine frees the memory in steps. A slot that another move
-// has brought back stays: such a slot is attached under its shard's lock, after the View
-// names this node as its owner. So under that lock the View is right.
+// dropMovedSlots drops the slots of set that have left this shard, here and, by an effect, at the
+// replicas. The engine frees the memory in steps. A slot that has come back stays: it gets keys only
+// under its data shard's lock, and after the View says that this shard owns or imports it. So under
+// that lock the View is right.
 func (m *Mover) dropMovedSlots(set *slots.Set) {
 	var block effects.Block
 	byShard(m.o.Keyspace, set, func(mask engine.ShardMask, part *slots.Set) {
 		m.o.Keyspace.Lock(mask)
 		defer m.o.Keyspace.Unlock(mask)
-		if own := m.o.Topology.View().ShardOf(m.o.Self); own != nil {
-			part.Subtract(&own.Slots)
-		}
-		if part.Empty() {
+		left := m.leftSlots(m.o.Topology.View())
+		if part.Intersect(&left); part.Empty() {
 			return
 		}
-		for slot := range part.Each() {
-			m.o.Keyspace.DropSlot(slot)
-		}
+		m.o.Staging.leave(part)
 		block.Reset()
 		block.Add(firstSlot(part), 0, cmdLeave, []byte(part.String()))
 		m.o.Log.Append(&block)
 	})
 	m.o.OnSlotsLeft(set)
+}
+
+// leftSlots returns the slots that have left this node's shard.
+func (m *Mover) leftSlots(v *topology.View) slots.Set {
+	if own := v.ShardOf(m.o.Self); own != nil {
+		return v.LeftSlots(own)
+	}
+	return slots.Set{}
 }
 
 func firstSlot(set *slots.Set) slots.Slot {

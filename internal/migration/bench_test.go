@@ -8,6 +8,7 @@ import (
 
 	"github.com/redwingdb/redwing/internal/engine"
 	"github.com/redwingdb/redwing/internal/slots"
+	"github.com/redwingdb/redwing/internal/topology"
 )
 
 // BenchmarkMove moves values of 1 KB from one primary to another and back. It reports the CPU time of
@@ -33,7 +34,7 @@ func BenchmarkMove(b *testing.B) {
 	from, to, nodes := shardA, shardB, []*testNode{a1, b1}
 	began := cpuTime(b)
 	for b.Loop() {
-		job, err := nodes[0].mover.Begin(c.ctx, from, to, set)
+		job, err := nodes[0].mover.Begin(c.ctx, from, to, set, topology.Waivers{})
 		if err != nil {
 			b.Fatal(err)
 		}

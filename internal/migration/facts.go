@@ -83,8 +83,9 @@ func infoOf(mv *topology.Move) moveInfo {
 func (i *moveInfo) factsIn(v *topology.View) Facts {
 	mv := v.Move(i.job)
 	if mv == nil {
-		// The log has forgotten the job, so it ended long ago. The owner of the slots tells how.
-		if owner := firstOwner(v, &i.slots); owner != nil && owner.ID == i.target {
+		// The log has forgotten the job, so it ended long ago. The owner of the slots tells how; some
+		// of them may have moved on since.
+		if target := v.ShardByID(i.target); target != nil && target.Slots.Intersects(&i.slots) {
 			return Facts{Outcome: JobCommitted}
 		}
 		return Facts{Outcome: JobAborted}
@@ -97,13 +98,6 @@ func (i *moveInfo) factsIn(v *topology.View) Facts {
 		f.Outcome = JobAborted
 	}
 	return f
-}
-
-func firstOwner(v *topology.View, set *slots.Set) *topology.Shard {
-	for slot := range set.Each() {
-		return v.Owner(slot)
-	}
-	return nil
 }
 
 // latestFacts holds the newest facts of a job for its goroutine. Once the job has ended,

@@ -255,7 +255,7 @@ func (c *testCluster) newNode(digit string) *testNode {
 		c.t.Fatal(err)
 	}
 	n.holds = &Holds{}
-	n.staging = NewStaging(n.ks, n.holds)
+	n.staging = NewStaging(n.ks, n.holds, func() {})
 	if n.table, err = command.NewTable(append(commands.OnKeys(keys.Deps{Cluster: true}), n.staging.Specs())...); err != nil {
 		c.t.Fatal(err)
 	}
@@ -376,7 +376,7 @@ func (n *testNode) stop() {
 	<-n.ended
 }
 
-// Confirm, LagBytes and FullSyncs implement Replicas on the node itself.
+// Confirm and the methods after it implement Replicas on the node itself.
 func (n *testNode) Confirm(ctx context.Context, offset int64) error {
 	if n.confirm != nil {
 		n.confirm()
@@ -398,7 +398,14 @@ func (n *testNode) LagBytes() int64 {
 	return n.elog.Offset() - n.acks.Load()
 }
 
-func (n *testNode) FullSyncs() uint64 { return n.fullSyncs.Load() }
+func (n *testNode) Having(offset int64) []topology.NodeID {
+	if r := n.replica.Load(); r != nil && !r.dead.Load() && n.acks.Load() >= offset {
+		return []topology.NodeID{r.id}
+	}
+	return nil
+}
+
+func (n *testNode) SyncsWithoutStages() uint64 { return n.fullSyncs.Load() }
 
 // replicate makes r follow p after a full sync. r first ends its former link, as a real
 // replica does. Otherwise it would apply both streams, and the old one would acknowledge

@@ -17,16 +17,18 @@ import (
 type frameKind uint8
 
 const (
-	frameBegin   frameKind = 1 + iota // source: JSON, the attempt
-	frameAccept                       // target: text, the stage's name
-	frameRefuse                       // target: text, why not
-	frameData                         // source: whole RESP requests of the group RW.STAGE
-	frameAck                          // target: u64, bytes of Data applied so far
-	frameFence                        // source: u64, number of the hold
-	frameFenced                       // target: u64, the same number: all Data before the fence is applied
-	frameReady                        // source: u64, bytes of Data sent in all; nothing follows
-	frameServing                      // target: the slots are attached and served
-	framePing                         // either side: alive
+	frameBegin     frameKind = 1 + iota // source: JSON, the attempt
+	frameAccept                         // target: text, the stage's name
+	frameRefuse                         // target: text, why not
+	frameData                           // source: whole RESP requests of the group RW.STAGE
+	frameAck                            // target: u64, bytes of Data applied so far
+	frameFence                          // source: u64, number of the hold
+	frameFenced                         // target: u64, the same number: all Data before the fence is applied
+	frameReady                          // source: u64, bytes of Data sent in all; nothing follows
+	frameServing                        // target: the slots are attached and served
+	framePing                           // either side: alive
+	frameCopied                         // source, if begin.Persist: the snapshot is complete
+	framePersisted                      // target: its files and replicas have the snapshot, so the source may hold the slots
 	frameKinds
 )
 
@@ -147,6 +149,10 @@ type begin struct {
 	Index      uint64           `json:"index"`               // of the source's View; the target waits until its own is as new
 	Keys       int64            `json:"keys"`                // about how many keys will be sent
 	Databases  int              `json:"databases,omitempty"` // the first ones, which have all keys of the slots
+	// Bytes is about how much memory the keys take.
+	Bytes int64 `json:"bytes,omitempty"`
+	// Persist: the source sends frameCopied and waits for framePersisted. Since protocol version 2.
+	Persist bool `json:"persist,omitempty"`
 }
 
 func (b *begin) tag() Tag { return Tag{b.Job, b.Attempt, b.SourceTerm, b.TargetTerm} }

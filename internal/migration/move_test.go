@@ -240,14 +240,14 @@ func TestMoveUnderWriters(t *testing.T) {
 	m := load(t, a1, 20_000)
 	stop := writers(c, m, 4)
 	began := time.Now()
-	job, err := a1.mover.Begin(context.Background(), shardA, shardB, lowSlots(4000))
+	job, err := a1.mover.Begin(context.Background(), shardA, shardB, lowSlots(4000), topology.Waivers{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	c.settled(t, job, topology.MoveCommitted, a1, b1)
 	took := time.Since(began)
 	// Then back, so that a target can be a source.
-	back, err := b1.mover.Begin(context.Background(), shardB, shardA, lowSlots(1000))
+	back, err := b1.mover.Begin(context.Background(), shardB, shardA, lowSlots(1000), topology.Waivers{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -277,7 +277,7 @@ func TestDropKeepsSlotsThatCameBack(t *testing.T) {
 		}
 	}
 	left := slots.SetOf(slots.Range{From: gone, To: gone})
-	job, err := a1.mover.Begin(context.Background(), shardA, shardB, left)
+	job, err := a1.mover.Begin(context.Background(), shardA, shardB, left, topology.Waivers{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -298,7 +298,7 @@ func TestCancelMidway(t *testing.T) {
 	m := load(t, a1, 5000)
 	a1.rate.Store(100 << 10)
 	stop := writers(c, m, 2)
-	job, err := b1.mover.Begin(context.Background(), shardA, shardB, slots.All())
+	job, err := b1.mover.Begin(context.Background(), shardA, shardB, slots.All(), topology.Waivers{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -332,7 +332,7 @@ func TestTargetDiesMidway(t *testing.T) {
 	m := load(t, a1, 5000)
 	a1.rate.Store(200 << 10)
 	stop := writers(c, m, 2)
-	job, err := a1.mover.Begin(context.Background(), shardA, shardB, lowSlots(8000))
+	job, err := a1.mover.Begin(context.Background(), shardA, shardB, lowSlots(8000), topology.Waivers{SilentReplicas: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -363,7 +363,7 @@ func TestTargetDiesBetweenCommitAndAttach(t *testing.T) {
 		}
 	}
 	m := load(t, a1, 3000)
-	job, err := a1.mover.Begin(context.Background(), shardA, shardB, lowSlots(8000))
+	job, err := a1.mover.Begin(context.Background(), shardA, shardB, lowSlots(8000), topology.Waivers{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -382,7 +382,7 @@ func TestSourceDiesMidway(t *testing.T) {
 	c, a1, a2, b1, b2 := newCluster(t)
 	m := load(t, a1, 5000)
 	a1.rate.Store(100 << 10)
-	job, err := a1.mover.Begin(context.Background(), shardA, shardB, lowSlots(8000))
+	job, err := a1.mover.Begin(context.Background(), shardA, shardB, lowSlots(8000), topology.Waivers{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -411,7 +411,7 @@ func TestSourceDiesBetweenCommitAndLeave(t *testing.T) {
 		}
 	}
 	m := load(t, a1, 3000)
-	job, err := b1.mover.Begin(context.Background(), shardA, shardB, lowSlots(8000))
+	job, err := b1.mover.Begin(context.Background(), shardA, shardB, lowSlots(8000), topology.Waivers{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -446,7 +446,7 @@ func TestFullSyncDuringTheAttempt(t *testing.T) {
 			c.replicate(b1, b2)
 		}
 	}
-	job, err := a1.mover.Begin(context.Background(), shardA, shardB, lowSlots(8000))
+	job, err := a1.mover.Begin(context.Background(), shardA, shardB, lowSlots(8000), topology.Waivers{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -468,7 +468,7 @@ func TestFullSyncAfterThePropose(t *testing.T) {
 		}
 		return nil
 	}
-	job, err := a1.mover.Begin(context.Background(), shardA, shardB, lowSlots(8000))
+	job, err := a1.mover.Begin(context.Background(), shardA, shardB, lowSlots(8000), topology.Waivers{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -497,7 +497,7 @@ func TestReplicaWithAnOldView(t *testing.T) {
 			<-old
 		}
 	}
-	job, err := a1.mover.Begin(context.Background(), shardA, shardB, lowSlots(8000))
+	job, err := a1.mover.Begin(context.Background(), shardA, shardB, lowSlots(8000), topology.Waivers{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -522,7 +522,7 @@ func TestStageOfCommittedMove(t *testing.T) {
 	c, a1, a2, b1, b2 := newCluster(t)
 	m := load(t, a1, 2000)
 	set := lowSlots(8000)
-	job, err := a1.mover.Begin(context.Background(), shardA, shardB, set)
+	job, err := a1.mover.Begin(context.Background(), shardA, shardB, set, topology.Waivers{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -588,7 +588,7 @@ func TestCommitRefusedThenUnknown(t *testing.T) {
 		return nil
 	}
 	stop := writers(c, m, 2)
-	job, err := a1.mover.Begin(context.Background(), shardA, shardB, lowSlots(8000))
+	job, err := a1.mover.Begin(context.Background(), shardA, shardB, lowSlots(8000), topology.Waivers{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -605,14 +605,14 @@ func TestCommitRefusedThenUnknown(t *testing.T) {
 func TestFlushDuringTheMove(t *testing.T) {
 	c, a1, a2, b1, b2 := newCluster(t)
 	load(t, a1, 3000)
-	first, err := a1.mover.Begin(context.Background(), shardA, shardB, slots.SetOf(slots.Range{From: 12000, To: 12999}))
+	first, err := a1.mover.Begin(context.Background(), shardA, shardB, slots.SetOf(slots.Range{From: 12000, To: 12999}), topology.Waivers{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	c.settled(t, first, topology.MoveCommitted, a1, b1)
 	kept := dump(b1)
 	a1.rate.Store(150 << 10)
-	job, err := a1.mover.Begin(context.Background(), shardA, shardB, lowSlots(8000))
+	job, err := a1.mover.Begin(context.Background(), shardA, shardB, lowSlots(8000), topology.Waivers{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -670,7 +670,7 @@ func TestTwoThousandSlots(t *testing.T) {
 		return d
 	}
 	before := used()
-	job, err := a1.mover.Begin(context.Background(), shardA, shardB, lowSlots(2000))
+	job, err := a1.mover.Begin(context.Background(), shardA, shardB, lowSlots(2000), topology.Waivers{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -705,7 +705,7 @@ func TestBackPressureConverges(t *testing.T) {
 	a1.slow = 400 << 10
 	m := load(t, a1, 2000)
 	stop := writers(c, m, 4)
-	job, err := a1.mover.Begin(context.Background(), shardA, shardB, slots.All())
+	job, err := a1.mover.Begin(context.Background(), shardA, shardB, slots.All(), topology.Waivers{})
 	if err != nil {
 		t.Fatal(err)
 	}

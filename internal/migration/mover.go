@@ -40,8 +40,8 @@ type Mover struct {
 		view    *topology.View     // the newest that onView was given
 		sources map[string]*source // one for each open move of the log that leaves this node
 		targets map[string]*target
-		ended   []Status        // oldest first
-		swept   map[string]bool // committed jobs whose slots were dropped here
+		ended   []Status // oldest first
+		paused  bool     // see Pause
 	}
 }
 
@@ -65,6 +65,9 @@ func New(o Options) (*Mover, error) {
 	if o.Replicas == nil {
 		o.Replicas = noReplicas{}
 	}
+	if o.Files == nil {
+		o.Files = noFiles{}
+	}
 	if o.OnSlotsLeft == nil {
 		o.OnSlotsLeft = func(*slots.Set) {}
 	}
@@ -77,7 +80,6 @@ func New(o Options) (*Mover, error) {
 	m := &Mover{o: o, log: o.Logger.Named("migration"), wake: make(chan struct{}, 1), sourceSem: make(chan struct{}, maxSources)}
 	m.mu.sources = map[string]*source{}
 	m.mu.targets = map[string]*target{}
-	m.mu.swept = map[string]bool{}
 	o.Staging.Bind(o.Table)
 	return m, nil
 }

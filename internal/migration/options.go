@@ -34,14 +34,25 @@ type Replicas interface {
 	// Confirm returns nil once every replica that is linked in the current term has
 	// acknowledged offset. A silent replica counts until replication drops it.
 	Confirm(ctx context.Context, offset int64) error
+	// Having returns the replicas that are linked, are not silent and have acknowledged offset.
+	Having(offset int64) []topology.NodeID
 	// LagBytes is how many bytes the slowest linked replica is behind; 0 without replicas.
 	LagBytes() int64
-	// FullSyncs counts the snapshots taken for full syncs. The count changes at the
-	// snapshot point, under the shard locks.
-	FullSyncs() uint64
+	// SyncsWithoutStages counts the full syncs that have left staged slots out, as they do in a cluster
+	// of protocol version 1. The count changes at the snapshot point, under the shard locks.
+	SyncsWithoutStages() uint64
 }
 
-// Options of a Mover. Replicas, WaitConfirmed, Refuses, OnSlotsLeft, NodeTimeout, Dir, RateBytes and
+// Files are the files from which this node would start again, as a target needs them.
+type Files interface {
+	// Persist returns nil once the files have what is staged now, on disk unless the settings leave
+	// that to the operating system. It may take as long as a save of all data.
+	Persist(ctx context.Context) error
+	// Confirm returns nil once the effects up to offset are as durable as an acknowledged write.
+	Confirm(ctx context.Context, offset int64) error
+}
+
+// Options of a Mover. Replicas, Files, WaitConfirmed, Refuses, OnSlotsLeft, NodeTimeout, Dir, RateBytes and
 // Logger are optional.
 type Options struct {
 	Self     topology.NodeID
@@ -59,6 +70,8 @@ type Options struct {
 	DataTerm func() uint64
 	// Replicas of this node's shard. nil: it never has any.
 	Replicas Replicas
+	// Files of this node. nil: it has none.
+	Files Files
 	// WaitConfirmed returns once every reply that waits for the confirmation of a write is
 	// complete, up to the offset of the log at the time of the call. nil: no reply waits.
 	WaitConfirmed func(ctx context.Context) error
@@ -104,4 +117,12 @@ func (noReplicas) Confirm(context.Context, int64) error { return nil }
 
 func (noReplicas) LagBytes() int64 { return 0 }
 
-func (noReplicas) FullSyncs() uint64 { return 0 }
+func (noReplicas) Having(int64) []topology.NodeID { return nil }
+
+func (noReplicas) SyncsWithoutStages() uint64 { return 0 }
+
+type noFiles struct{}
+
+func (noFiles) Persist(context.Context) error { return nil }
+
+func (noFiles) Confirm(context.Context, int64) error { return nil }

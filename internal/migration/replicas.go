@@ -7,10 +7,12 @@ import (
 
 	"github.com/redwingdb/redwing/internal/clock"
 	"github.com/redwingdb/redwing/internal/effects"
+	"github.com/redwingdb/redwing/internal/topology"
 )
 
 // ReplicaState is a linked replica as replication knows it.
 type ReplicaState struct {
+	Node   topology.NodeID
 	Online bool          // its full sync is complete
 	Offset int64         // acknowledged
 	Silent time.Duration // since it was last heard
@@ -20,8 +22,8 @@ type ReplicaState struct {
 type LinkedReplicas struct {
 	// States returns the linked replicas.
 	States func() []ReplicaState
-	// FullSyncCount is Replicas.FullSyncs.
-	FullSyncCount func() uint64
+	// StagelessSyncs is Replicas.SyncsWithoutStages.
+	StagelessSyncs func() uint64
 	// Log is where REPLCONF GETACK is appended.
 	Log *effects.Log
 	// NodeTimeout is how long a silent replica counts: cluster-node-timeout.
@@ -65,6 +67,16 @@ func (a *LinkedReplicas) confirmed(offset int64) bool {
 	return true
 }
 
+// Having implements Replicas.
+func (a *LinkedReplicas) Having(offset int64) (nodes []topology.NodeID) {
+	for _, c := range a.States() {
+		if c.Online && c.Silent < a.NodeTimeout() && c.Offset >= offset {
+			nodes = append(nodes, c.Node)
+		}
+	}
+	return nodes
+}
+
 // LagBytes is how many bytes the slowest online replica is behind. Replicas acknowledge
 // once a second by themselves. If the lag exceeds requestBytes, LagBytes requests an
 // acknowledgement.
@@ -85,5 +97,5 @@ func (a *LinkedReplicas) requestAck() {
 	a.Log.AppendControl([]byte("REPLCONF"), []byte("GETACK"), []byte("*"))
 }
 
-// FullSyncs counts the snapshots taken for full syncs.
-func (a *LinkedReplicas) FullSyncs() uint64 { return a.FullSyncCount() }
+// SyncsWithoutStages implements Replicas.
+func (a *LinkedReplicas) SyncsWithoutStages() uint64 { return a.StagelessSyncs() }

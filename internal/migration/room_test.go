@@ -30,7 +30,7 @@ func targetWithoutRoom(t *testing.T, frames int64) {
 	}
 	m := load(t, a1, 20_000)
 	stop := writers(c, m, 2)
-	job, err := a1.mover.Begin(context.Background(), shardA, shardB, lowSlots(12_000))
+	job, err := a1.mover.Begin(context.Background(), shardA, shardB, lowSlots(12_000), topology.Waivers{})
 	if err != nil {
 		t.Fatal(err)
 	}

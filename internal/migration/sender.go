@@ -75,8 +75,14 @@ func (c *sourceConn) send() error {
 		return fmt.Errorf("snapshot: %w", err)
 	}
 	defer s.reader.Close()
-	c.window.copied.Store(true)
-	c.post(SourceCopied, 0)
+	if !c.persist {
+		c.copied()
+		return s.sendEffects()
+	}
+	c.s.progress.set(func(st *Status) { st.Phase = PhasePersist })
+	if err := s.peer.send(frameCopied, nil); err != nil {
+		return err
+	}
 	return s.sendEffects()
 }
 

@@ -18,15 +18,16 @@ import (
 // sourceConn is the work of one connection. It has three goroutines: connect, which also
 // receives the target's frames, send and throttleWriters.
 type sourceConn struct {
-	s      *source
-	id     uint64
-	tag    Tag
-	stage  []byte // from Accept; set before SourceAccepted is posted
-	ctx    context.Context
-	cancel context.CancelFunc
-	wg     sync.WaitGroup
-	cmds   chan senderCommand
-	hasSem bool // holds a token of Mover.sourceSem; owned by connect until wg is done
+	s       *source
+	id      uint64
+	tag     Tag
+	stage   []byte // from Accept; set before SourceAccepted is posted
+	persist bool   // begin.Persist; set before SourceAccepted is posted
+	ctx     context.Context
+	cancel  context.CancelFunc
+	wg      sync.WaitGroup
+	cmds    chan senderCommand
+	hasSem  bool // holds a token of Mover.sourceSem; owned by connect until wg is done
 
 	peer   atomic.Pointer[peerConn]
 	window *writeWindow
@@ -136,10 +137,13 @@ func (c *sourceConn) connect() error {
 	}
 	c.s.progress.keysTotal.Store(keys)
 	c.s.progress.keysDone.Store(0)
+	c.persist = v.AtLeast(topology.Version2)
 	payload, err := json.Marshal(begin{
 		Version: wireVersion, Job: c.tag.Job, Attempt: c.tag.Attempt,
 		SourceTerm: c.tag.SourceTerm, TargetTerm: c.tag.TargetTerm,
 		Source: c.s.move.source, Target: c.s.move.target, Index: v.Index, Keys: keys, Databases: databases,
+		Bytes:   int64(float64(o.Keyspace.UsedMemory()) * float64(keys) / float64(max(1, o.Keyspace.Keys()+o.Keyspace.Staged()))),
+		Persist: c.persist,
 	})
 	if err != nil {
 		return err
@@ -164,6 +168,7 @@ func (c *sourceConn) receive(l *peerConn) error {
 			}
 			c.stage = append([]byte(nil), payload...)
 			c.start(func() error { return keepAlive(c.ctx, l) })
+			c.s.progress.set(func(st *Status) { st.Message = "" }) // of an earlier refusal
 			c.post(SourceAccepted, 0)
 		case frameRefuse:
 			return fmt.Errorf("%s: %w", payload, errRefused)
@@ -186,6 +191,8 @@ func (c *sourceConn) receive(l *peerConn) error {
 				return err
 			}
 			c.post(SourceFenced, hold)
+		case framePersisted:
+			c.copied()
 		case frameServing:
 			c.post(SourceServing, 0)
 			return nil // the target sends nothing after this
@@ -195,6 +202,12 @@ func (c *sourceConn) receive(l *peerConn) error {
 			return fmt.Errorf("kind %d from a target: %w", kind, errFrame)
 		}
 	}
+}
+
+// copied begins the catch-up that ends in a hold.
+func (c *sourceConn) copied() {
+	c.window.copied.Store(true)
+	c.post(SourceCopied, 0)
 }
 
 // throttleWriters limits how far writers are ahead of the target, and reports when a hold

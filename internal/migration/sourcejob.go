@@ -8,7 +8,7 @@ const (
 	SourceWait SourceState = iota
 	// SourceDial: connecting to the target.
 	SourceDial
-	// SourceCopy: sending the snapshot.
+	// SourceCopy: sending the snapshot, then effects until the target has persisted the snapshot.
 	SourceCopy
 	// SourceFollow: sending effects.
 	SourceFollow
@@ -39,7 +39,7 @@ const (
 	SourceLogApplied
 	// SourceAccepted: the target has accepted the attempt.
 	SourceAccepted
-	// SourceCopied: the last frame of the snapshot was sent.
+	// SourceCopied: the snapshot was sent, and the target has persisted it.
 	SourceCopied
 	// SourceCaughtUp: the target lacks few enough effects for a hold.
 	SourceCaughtUp

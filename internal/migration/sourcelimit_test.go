@@ -26,7 +26,7 @@ func beginMany(t *testing.T, from *testNode, target topology.ShardID, first, n i
 	t.Helper()
 	for i := range n {
 		at := slots.Slot(first + 100*i)
-		job, err := from.mover.Begin(context.Background(), shardA, target, slots.SetOf(slots.Range{From: at, To: at + 99}))
+		job, err := from.mover.Begin(context.Background(), shardA, target, slots.SetOf(slots.Range{From: at, To: at + 99}), topology.Waivers{})
 		if err != nil {
 			t.Fatal(err)
 		}

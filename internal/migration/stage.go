@@ -3,6 +3,8 @@ package migration
 import (
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -27,6 +29,7 @@ type Staging struct {
 	// the same term as primary, so term and count make a unique name.
 	lastName atomic.Uint64
 	began    chan struct{} // capacity 1: there is a new stage
+	saveSoon func()
 
 	mu struct {
 		sync.Mutex
@@ -36,14 +39,16 @@ type Staging struct {
 
 // stage is the staged data of one connection. Staging.mu guards its fields.
 type stage struct {
-	tag   Tag
-	name  string    // "targetTerm.number": short, since every staged effect contains it
-	slots slots.Set // not yet attached
+	tag       Tag
+	name      string    // "targetTerm.number": short, since every staged effect contains it
+	slots     slots.Set // not yet attached
+	described bool      // a snapshot contains the stage
 }
 
-// NewStaging returns the staging area of ks, in which nothing is staged yet.
-func NewStaging(ks *engine.Keyspace, holds *Holds) *Staging {
-	s := &Staging{ks: ks, holds: holds, began: make(chan struct{}, 1)}
+// NewStaging returns the staging area of ks, in which nothing is staged yet. saveSoon is called, with
+// shards locked, when the RDB file is outdated because slots have come or gone. It must not block.
+func NewStaging(ks *engine.Keyspace, holds *Holds, saveSoon func()) *Staging {
+	s := &Staging{ks: ks, holds: holds, saveSoon: saveSoon, began: make(chan struct{}, 1)}
 	s.mu.stages = map[string]*stage{}
 	return s
 }
@@ -63,8 +68,37 @@ func (s *Staging) Busy() bool {
 	return len(s.mu.stages) > 0
 }
 
-// Reset drops all stages. A node calls it when a full sync replaces its whole data, which
-// contains no stages. REQUIRES: no shard locked.
+// Describe returns the stages for a snapshot, one line "name tag slots" for each. REQUIRES: all
+// shards locked.
+func (s *Staging) Describe() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var lines []string
+	for _, st := range s.mu.stages {
+		st.described = true
+		lines = append(lines, fmt.Sprintf("%s %s %s", st.name, st.tag, &st.slots))
+	}
+	slices.Sort(lines)
+	return strings.Join(lines, "\n")
+}
+
+// Restore opens the stages that Describe has returned, after their keys were loaded from the
+// snapshot. REQUIRES: there is no stage.
+func (s *Staging) Restore(stages string) error {
+	for line := range strings.Lines(stages) {
+		name, rest, _ := strings.Cut(line, " ")
+		tagText, ranges, _ := strings.Cut(rest, " ")
+		tag, ok := ParseTag(tagText)
+		set, err := parseRanges(ranges)
+		if !ok || err != nil || set.Empty() {
+			return fmt.Errorf("migration: %.200q describes no stage", line)
+		}
+		s.open(stage{tag: tag, name: name, described: true}, &set)
+	}
+	return nil
+}
+
+// Reset drops all stages. A node calls it when a full sync replaces its whole data. REQUIRES: no shard locked.
 func (s *Staging) Reset() {
 	for _, st := range s.all() {
 		s.ks.Lock(s.mask(&st.slots))
@@ -137,6 +171,12 @@ func byShard(ks *engine.Keyspace, set *slots.Set, visit func(m engine.ShardMask,
 // stages, whose connections have ended. REQUIRES: the shards of set locked.
 func (s *Staging) begin(tag Tag, name string, set *slots.Set) {
 	s.empty(set)
+	s.open(stage{tag: tag, name: name}, set)
+}
+
+// open adds set to the stage with the name of fresh, which becomes that stage if there is none.
+func (s *Staging) open(fresh stage, set *slots.Set) {
+	name := fresh.name
 	s.mu.Lock()
 	var shrunk []stage
 	for _, st := range s.mu.stages {
@@ -151,7 +191,7 @@ func (s *Staging) begin(tag Tag, name string, set *slots.Set) {
 	}
 	st := s.mu.stages[name]
 	if st == nil {
-		st = &stage{tag: tag, name: name}
+		st = &fresh
 		s.mu.stages[name] = st
 		select {
 		case s.began <- struct{}{}:
@@ -176,15 +216,25 @@ func (s *Staging) attach(name string, set *slots.Set) (attached slots.Set) {
 		s.mu.Unlock()
 		return attached
 	}
-	for i := range attached {
-		attached[i] = set[i] & st.slots[i]
-	}
+	attached = st.slots
+	attached.Intersect(set)
 	s.mu.Unlock()
 	for slot := range attached.Each() {
+		s.ks.NoteMoved(int64(s.ks.SlotStaged(slot) + s.ks.SlotKeys(slot)))
 		s.ks.AttachStaged(slot)
 	}
 	s.removeSlots(name, &attached)
+	s.saveSoon()
 	return attached
+}
+
+// leave drops the keys of slots that have left the shard. REQUIRES: the shards of set locked.
+func (s *Staging) leave(set *slots.Set) {
+	for slot := range set.Each() {
+		s.ks.NoteMoved(int64(s.ks.SlotKeys(slot)))
+		s.ks.DropSlot(slot)
+	}
+	s.saveSoon()
 }
 
 // releaseEmpty removes those slots of set from the stage that have no staged keys.
@@ -225,11 +275,15 @@ func (s *Staging) removeSlots(name string, gone *slots.Set) {
 		return
 	}
 	st.slots.Subtract(gone)
-	rest := st.slots
+	rest, described := st.slots, st.described
 	if rest.Empty() {
 		delete(s.mu.stages, name)
 	}
 	s.mu.Unlock()
+	if rest.Empty() && described {
+		s.ks.NoteMoved(1) // the file may still have the stage
+		s.saveSoon()
+	}
 	s.holds.set(stageHolder(name), &rest, slots.HoldAll, stagedSlots)
 }
 

@@ -35,7 +35,7 @@ func newStagingTest(t testing.TB) *stagingTest {
 		t.Fatal(err)
 	}
 	t.Cleanup(b.ks.Close)
-	b.st = NewStaging(b.ks, &b.holds)
+	b.st = NewStaging(b.ks, &b.holds, func() {})
 	if b.table, err = command.NewTable(str.Specs(), keys.Specs(keys.Deps{Cluster: true}), b.st.Specs()); err != nil {
 		t.Fatal(err)
 	}

@@ -103,8 +103,8 @@ func (s *Staging) runBegin(c *command.Ctx) error {
 	return nil
 }
 
-// runPut loads staged records. A replica without the stage (it was synced after BEGIN)
-// ignores them. Its ATTACH does nothing either, and the primary knows that.
+// runPut loads staged records. A replica without the stage ignores them: it has dropped
+// the stage of a lost attempt, or its full sync left the stage out, which the primary knows.
 func (s *Staging) runPut(c *command.Ctx) error {
 	slot, ok := parseSlot(c.Args[3])
 	records := c.Args[4:]
@@ -262,9 +262,7 @@ func (s *Staging) runLeave(c *command.Ctx) error {
 	if err != nil {
 		return resp.ErrSyntax
 	}
-	for slot := range set.Each() {
-		s.ks.DropSlot(slot)
-	}
+	s.leave(&set)
 	c.Out.OK()
 	return nil
 }

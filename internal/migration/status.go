@@ -23,6 +23,9 @@ const (
 	RoleTarget Role = "import"
 )
 
+// PhasePersist is the phase of a source that waits for the files and replicas of its target.
+const PhasePersist = "persist"
+
 // Status is the progress of a job on this node, for logs and CLUSTER GETSLOTMIGRATIONS.
 // Times are Unix milliseconds.
 type Status struct {
@@ -111,11 +114,11 @@ func (m *Mover) Status() []Status {
 
 // Begin opens a job that moves set from shard source to shard target, and returns its name.
 // The log shows when the job has ended.
-func (m *Mover) Begin(ctx context.Context, source, target topology.ShardID, set slots.Set) (job string, err error) {
+func (m *Mover) Begin(ctx context.Context, source, target topology.ShardID, set slots.Set, waivers topology.Waivers) (job string, err error) {
 	var id [20]byte
 	rand.Read(id[:])
 	job = hex.EncodeToString(id[:])
-	e := topology.BeginMove{Job: job, Source: source, Target: target, Slots: set}
+	e := topology.BeginMove{Job: job, Source: source, Target: target, Slots: set, Waivers: waivers}
 	e.Request, e.AtMillis = "begin/"+job, clock.WallMillis()
 	if _, err := m.o.Topology.Propose(ctx, e); err != nil {
 		return "", fmt.Errorf("begin move %s: %w", job, err)

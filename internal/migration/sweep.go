@@ -1,10 +1,12 @@
 package migration
 
 import (
+	"context"
 	"time"
 
 	"go.uber.org/zap"
 
+	"github.com/redwingdb/redwing/internal/clock"
 	"github.com/redwingdb/redwing/internal/slots"
 	"github.com/redwingdb/redwing/internal/topology"
 )
@@ -16,8 +18,8 @@ const (
 )
 
 // sweep finishes what former primaries have left. On a primary it attaches a replicated
-// stage if its attempt has won, drops it if not, and drops slots that have left by a
-// committed move. A stage is held until then, so a promoted replica serves none of its
+// stage if its attempt has won, drops it if not, and drops keys of slots that have left the
+// shard. A stage is held until then, so a promoted replica serves none of its
 // slots too early. On a replica the stream attaches and drops stages. There sweep drops
 // those that the stream will never name again. It returns how soon it is to be repeated, 0: at the
 // next View or stage.
@@ -44,7 +46,7 @@ func (m *Mover) sweep(v *topology.View) (again time.Duration) {
 		}
 	}
 	if primary {
-		m.dropLeftSlots(v, shard)
+		m.dropLeftSlots(v)
 	}
 	if m.o.Staging.Busy() {
 		return sweepStagesAgain
@@ -52,26 +54,46 @@ func (m *Mover) sweep(v *topology.View) (again time.Duration) {
 	return 0
 }
 
-// dropLeftSlots drops slots that a former primary has moved away and not dropped.
-func (m *Mover) dropLeftSlots(v *topology.View, shard *topology.Shard) {
-	for i := range v.Moves {
-		mv := &v.Moves[i]
-		if mv.State != topology.MoveCommitted || mv.Source != shard.ID {
-			continue
-		}
-		m.mu.Lock()
-		known := m.mu.swept[mv.Job] || m.mu.sources[mv.Job] != nil
-		m.mu.swept[mv.Job] = true
-		m.mu.Unlock()
-		if known {
-			continue
-		}
-		if left := m.unowned(v, shard.ID, &mv.Slots); !left.Empty() {
-			m.dropMovedSlots(&left)
-			m.log.Info("dropped slots that a former primary has moved away", zap.String("job", mv.Job), zap.Int("slots", left.Len()))
+// dropLeftSlots drops the keys of slots that have left the shard. They come from a file that is older
+// than the move, or from a former primary that ended before it had dropped them. A running job drops its
+// slots itself.
+func (m *Mover) dropLeftSlots(v *topology.View) {
+	left := m.leftSlots(v)
+	m.mu.Lock()
+	for _, s := range m.mu.sources {
+		left.Subtract(&s.move.slots)
+	}
+	m.mu.Unlock()
+	var outdated slots.Set
+	for slot := range left.Each() {
+		if m.o.Keyspace.SlotKeys(slot) > 0 {
+			outdated.Add(slot)
 		}
 	}
-	m.pruneSwept(v)
+	if !outdated.Empty() {
+		m.dropMovedSlots(&outdated)
+		m.log.Info("dropped outdated keys of slots that have moved away", zap.Int("slots", outdated.Len()))
+	}
+}
+
+// PrepareImport must return nil before this node proposes to mark slot as importing. The mark protects
+// all keys of the slot, so outdated ones are dropped first. It waits until this run is the primary and has
+// taken the data over, and returns the error of ctx.
+func (m *Mover) PrepareImport(ctx context.Context, slot slots.Slot) error {
+	for {
+		v := m.o.Topology.View()
+		if v.IsPrimary(m.o.Self, m.o.Run) && m.o.DataTerm() >= v.ShardOf(m.o.Self).Term {
+			break
+		}
+		if err := clock.Sleep(ctx, sweepPromotedAgain); err != nil {
+			return err
+		}
+	}
+	if m.o.Keyspace.SlotKeys(slot) > 0 {
+		set := slots.SetOf(slots.Range{From: slot, To: slot})
+		m.dropMovedSlots(&set)
+	}
+	return nil
 }
 
 // won reports whether the attempt of st was committed.
@@ -136,25 +158,4 @@ func (m *Mover) emptySlots(st *stage) (bare slots.Set) {
 		}
 	}
 	return bare
-}
-
-// unowned returns the slots of set that have keys here though shard does not own them.
-func (m *Mover) unowned(v *topology.View, shard topology.ShardID, set *slots.Set) (left slots.Set) {
-	for slot := range set.Each() {
-		if owner := v.Owner(slot); (owner == nil || owner.ID != shard) && m.o.Keyspace.SlotKeys(slot) > 0 {
-			left.Add(slot)
-		}
-	}
-	return left
-}
-
-// pruneSwept forgets jobs that the log has forgotten.
-func (m *Mover) pruneSwept(v *topology.View) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for job := range m.mu.swept {
-		if v.Move(job) == nil {
-			delete(m.mu.swept, job)
-		}
-	}
 }

@@ -24,10 +24,6 @@ import (
 // must wait. The replicas get all staged data too.
 const replicaLagBytes = 16 << 20
 
-// errSynced is returned if a replica began a full sync during an attempt. It then lacks
-// what was staged before.
-var errSynced = errors.New("migration: a replica was fully synced during the attempt")
-
 // target drives a TargetJob. Its run goroutine owns the machine. Its receive goroutine
 // reads the source's frames and stages their data.
 type target struct {
@@ -41,7 +37,10 @@ type target struct {
 	facts     latestFacts
 	progress  *progress
 	done      chan struct{} // closed when run has returned
-	fullSyncs uint64        // Replicas.FullSyncs before the stage began
+	fullSyncs uint64        // Replicas.SyncsWithoutStages before the stage began
+	room      roomGuard
+	// committing: CommitMove may have been proposed. Guarded by m.mu.
+	committing bool
 
 	staged map[engine.ShardMask]int // owned by receive: bytes of records for each data shard
 
@@ -129,14 +128,18 @@ func (m *Mover) admit(ctx context.Context, l *peerConn, b *begin, peer topology.
 	if n := m.o.Keyspace.Databases(); b.Databases > n {
 		return nil, fmt.Errorf("the slots have keys in database %d: %w", b.Databases-1, errNoDatabase(n))
 	}
-	if err := m.checkRoom(ctx, b.tag()); err != nil {
+	if err := m.checkRoom(mv, b.Bytes); err != nil {
+		return nil, m.failJob(b.tag(), err)
+	}
+	if err := m.checkReplicas(v, b.Job, 0); err != nil {
 		return nil, err
 	}
 	t := &target{
 		m: m, move: infoOf(mv), tag: b.tag(), peer: l,
 		name: m.o.Staging.newName(b.TargetTerm),
 		job:  NewTargetJob(m.times(), b.tag(), clock.Mono()), events: make(chan TargetEventKind, 64),
-		facts: newLatestFacts(), done: make(chan struct{}), staged: map[engine.ShardMask]int{}, fullSyncs: m.o.Replicas.FullSyncs(),
+		facts: newLatestFacts(), done: make(chan struct{}), staged: map[engine.ShardMask]int{}, fullSyncs: m.o.Replicas.SyncsWithoutStages(),
+		room: roomGuard{mayEvict: mv.Eviction},
 	}
 	t.progress = newProgress(RoleTarget, &t.move)
 	t.progress.keysTotal.Store(b.Keys)
@@ -149,22 +152,19 @@ func (m *Mover) admit(ctx context.Context, l *peerConn, b *begin, peer topology.
 	return t, nil
 }
 
-// checkRoom ends the job if this node refuses writes. Slots that it took then could not be written,
-// or would be lost when it restarts. Another attempt would copy everything again, and fail again.
-func (m *Mover) checkRoom(ctx context.Context, tag Tag) error {
-	err := m.o.Refuses()
-	if err == nil {
-		return nil
-	}
-	err = fmt.Errorf("the target refuses writes: %w", err)
-	ctx, cancel := context.WithTimeout(ctx, m.o.NodeTimeout())
-	defer cancel()
-	e := topology.AbortMove{Job: tag.Job, Attempt: tag.Attempt, Final: true, Reason: shortReason(err.Error())}
-	e.Request, e.AtMillis = "refuse/"+tag.String(), clock.WallMillis()
-	if _, failed := m.o.Topology.Propose(ctx, e); failed != nil && !topology.IsRefusal(failed) {
-		m.log.Warn("the outcome of a proposed abort is unknown", zap.String("job", tag.Job), zap.Error(failed))
-	}
-	return err
+// failJob proposes to end the job for good, because another attempt would copy everything again and
+// fail again. It returns why, and does not wait for the log.
+func (m *Mover) failJob(tag Tag, why error) error {
+	m.spawn(func(ctx context.Context) {
+		ctx, cancel := context.WithTimeout(ctx, m.o.NodeTimeout())
+		defer cancel()
+		e := topology.AbortMove{Job: tag.Job, Attempt: tag.Attempt, Final: true, Reason: shortReason(why.Error())}
+		e.Request, e.AtMillis = "refuse/"+tag.String(), clock.WallMillis()
+		if _, err := m.o.Topology.Propose(ctx, e); err != nil && !topology.IsRefusal(err) {
+			m.log.Warn("the outcome of a proposed abort is unknown", zap.String("job", tag.Job), zap.Error(err))
+		}
+	})
+	return why
 }
 
 // register makes t the target of its job. It waits until the target of an older connection
@@ -174,6 +174,10 @@ func (m *Mover) register(ctx context.Context, t *target) error {
 	defer cancel()
 	for {
 		m.mu.Lock()
+		if m.mu.paused {
+			m.mu.Unlock()
+			return errPaused
+		}
 		old := m.mu.targets[t.move.job]
 		if old == nil {
 			if len(m.mu.targets) >= maxTargets {
@@ -200,6 +204,7 @@ func (m *Mover) register(ctx context.Context, t *target) error {
 func (t *target) run() {
 	defer close(t.done)
 	defer t.m.targetEnded(t)
+	defer t.room.release()
 	defer t.wg.Wait()
 	defer t.cancel()
 	defer t.peer.conn.Close()
@@ -264,7 +269,7 @@ func (t *target) step(stage *stager, ev TargetEvent) {
 		a := acts[0]
 		acts = acts[1:]
 		if a == TargetDoAttach {
-			t.m.attach(t.tag, t.name, t.m.o.Replicas.FullSyncs, t.fullSyncs)
+			t.m.attach(t.tag, t.name, t.m.o.Replicas.SyncsWithoutStages, t.fullSyncs)
 			t.m.log.Info("slots moved to this node", zap.String("job", t.move.job), zap.Int("slots", t.move.slots.Len()))
 			acts = append(acts, t.job.Step(clock.Mono(), TargetEvent{Kind: TargetAttached})...)
 			continue
@@ -297,23 +302,6 @@ func (t *target) act(stage *stager, a TargetAction) {
 		t.peer.conn.Close()
 		t.cancel()
 	}
-}
-
-// confirm waits until the shard's linked replicas have all staged data.
-func (t *target) confirm() error {
-	ctx, cancel := context.WithTimeout(t.ctx, 2*t.m.o.NodeTimeout())
-	defer cancel()
-	err := t.m.o.Replicas.Confirm(ctx, t.m.o.Log.Offset())
-	if err == nil && t.m.o.Replicas.FullSyncs() != t.fullSyncs {
-		err = errSynced
-	}
-	if err != nil {
-		t.progress.fail(err)
-		t.post(TargetUnconfirmed)
-		return nil
-	}
-	t.post(TargetConfirmed)
-	return nil
 }
 
 // propose proposes CommitMove. The result comes as a View. Only a refusal that the newest
@@ -364,13 +352,14 @@ func (t *target) receive() error {
 		t.busy.Store(true)
 		switch kind {
 		case frameData:
+			t.guardRoom()
 			if err := t.stageData(stage, &parser, payload); err != nil {
 				return err
 			}
 			applied += uint64(len(payload))
 			t.progress.bytes.Store(int64(applied))
 			t.progress.acked.Store(clock.WallMillis())
-			if err := t.m.checkRoom(t.ctx, t.tag); err != nil {
+			if err := t.checkRoom(); err != nil {
 				return err
 			}
 			if err := t.waitForReplicas(); err != nil {
@@ -379,6 +368,8 @@ func (t *target) receive() error {
 			if err := t.peer.sendCount(frameAck, applied); err != nil {
 				return err
 			}
+		case frameCopied:
+			t.start(t.persist)
 		case frameFence:
 			hold, err := parseCount(payload)
 			if err != nil {
@@ -395,6 +386,10 @@ func (t *target) receive() error {
 			if final != applied {
 				return fmt.Errorf("ready at byte %d, %d came: %w", final, applied, errFrame)
 			}
+			if err := t.checkRoom(); err != nil {
+				return err
+			}
+			t.room.release()
 			t.post(TargetReady)
 		case framePing:
 		default:

@@ -6,7 +6,7 @@ type TargetState uint8
 const (
 	// TargetStage: staging what the source sends.
 	TargetStage TargetState = iota
-	// TargetConfirm: everything is staged; waiting for this shard's replicas.
+	// TargetConfirm: everything is staged; waiting for this node's files and this shard's replicas.
 	TargetConfirm
 	// TargetPropose: CommitMove was proposed and may be committed.
 	TargetPropose
@@ -31,9 +31,9 @@ const (
 	TargetLogApplied
 	// TargetReady: the source holds the slots, and everything it sent is applied here.
 	TargetReady
-	// TargetConfirmed: the shard's linked replicas have all staged data.
+	// TargetConfirmed: the files and enough replicas have all staged data.
 	TargetConfirmed
-	// TargetUnconfirmed: a replica lacks staged data, since it began a full sync.
+	// TargetUnconfirmed: they do not, or the node is shutting down.
 	TargetUnconfirmed
 	// TargetRefused: the log has refused the CommitMove of this attempt for good.
 	TargetRefused
@@ -55,7 +55,7 @@ type TargetEvent struct {
 type TargetAction uint8
 
 const (
-	// TargetDoConfirm: wait until the linked replicas confirm the staged data.
+	// TargetDoConfirm: wait until the files and the replicas confirm the staged data.
 	TargetDoConfirm TargetAction = iota
 	// TargetDoPropose: propose CommitMove of the tag, always with the same request id.
 	TargetDoPropose

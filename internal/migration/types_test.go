@@ -191,7 +191,7 @@ func TestEveryTypeMoves(t *testing.T) {
 		done <- i
 	}()
 	for _, set := range []slots.Set{lowSlots(9000), slots.SetOf(slots.Range{From: 9000, To: slots.Count - 1})} {
-		job, err := a1.mover.Begin(context.Background(), shardA, shardB, set)
+		job, err := a1.mover.Begin(context.Background(), shardA, shardB, set, topology.Waivers{})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -28,7 +28,7 @@ func (n *Node) buildRewrites() {
 		FS: n.disk, Dir: n.cfg.Dir.Get(), Sub: n.cfg.AppendDirname.Get(), Name: n.cfg.AppendFilename.Get(),
 		Log: n.effects, Keyspace: n.keyspace, Jobs: n.turns, Libraries: n.scripts,
 		Position: n.basePosition,
-		Ready:    func() bool { return n.whole() && !n.staging.Busy() }, Settings: n.rewriteSettings,
+		Ready:    func() bool { return n.whole() && n.snapshotsAreWhole() }, Settings: n.rewriteSettings,
 		Changed: n.aofChanged, Synced: n.aofSynced, Waited: func(d time.Duration) { n.observe.Events.Add(observe.EventAOFSync, d) }, Logger: n.log,
 	})
 	n.cfg.OnChange("appendonly", func() error { n.rewrites.SettingsChanged(); return nil })
@@ -50,11 +50,10 @@ func (n *Node) commitAOF(inPlace bool) {
 	n.observe.Events.Add(observe.EventAOFWrite, time.Duration(clock.Mono()-began))
 }
 
-// basePosition returns the position of a new base. While slots are being staged there can be
-// none, because it would replace the increments that hold their records. REQUIRES: all shards
-// locked.
+// basePosition returns the position of a new base. There can be none that leaves staged slots out,
+// because it would replace the increments that hold their records. REQUIRES: all shards locked.
 func (n *Node) basePosition() (persist.Position, error) {
-	if n.staging.Busy() {
+	if !n.snapshotsAreWhole() {
 		return persist.NoPosition, persist.ErrRetryLater
 	}
 	return n.filePosition()
@@ -167,10 +166,12 @@ func (t *aofTarget) Base(in *bufio.Reader) error {
 	n := t.n
 	got, err := persist.Read(t.ctx, in, persist.ReadOptions{
 		Keyspace: n.keyspace, KeyDelay: time.Duration(n.cfg.KeyLoadDelayMicros.Get()) * time.Microsecond, ValidateOnly: t.dry,
+		Staged: n.cluster != nil,
 	})
 	t.base = got
 	if err == nil && !t.dry {
 		n.scripts.ReplaceLibraries(got.Libraries)
+		err = n.restoreStages(&got)
 	}
 	return err
 }

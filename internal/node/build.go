@@ -62,7 +62,7 @@ func (n *Node) buildData() error {
 	n.memory = cron.NewMemory(n.keyspace, n.effects)
 	n.bindEviction()
 	n.holds = &migration.Holds{}
-	n.staging = migration.NewStaging(n.keyspace, n.holds)
+	n.staging = migration.NewStaging(n.keyspace, n.holds, n.slotsChanged)
 	n.scripts = scripting.New(scripting.Options{
 		Keyspace: n.keyspace, Table: func() *command.Table { return n.clients }, Cluster: cfg.ClusterEnabled.Get(),
 		BusyAfter: func() time.Duration { return time.Duration(min(cfg.BusyAfterMillis.Get(), 1<<40)) * time.Millisecond },
@@ -133,7 +133,7 @@ func (n *Node) buildCluster() error {
 	n.cluster, err = member.New(member.Options{
 		TLS:    secure,
 		Config: n.cfg, Listener: ln, Host: func() string { return announcedHost(n.cfg.Bind.Get(), addrs) },
-		Disk: n.disk, Keyspace: n.keyspace, Observers: n.observers, Effects: n.effects, Rewrites: n.rewrites, Holds: n.holds, Staging: n.staging, Hub: n.hub,
+		Disk: n.disk, Keyspace: n.keyspace, Observers: n.observers, Effects: n.effects, Saves: n.saves, Rewrites: n.rewrites, Holds: n.holds, Staging: n.staging, Hub: n.hub,
 		Loading: n.loading.now, Loaded: n.loading.done, Logger: n.log,
 	})
 	if err == nil {
@@ -227,14 +227,14 @@ func (n *Node) syncs() (full, partial, refused int64) {
 func (n *Node) replicationOptions() replication.Options {
 	o := replication.Options{
 		Dial: n.dialer(&n.cfg.TLS.Replication), Keyspace: n.keyspace, Log: n.effects, Settings: n.replicationSettings, Logger: n.log, Dir: n.cfg.Dir.Get,
-		OnDropData: n.staging.Reset, Staging: n.staging.Busy, OnReplicaOf: n.cfg.SetReplicaOf, OnDemoted: n.demoted,
+		OnDropData: n.staging.Reset, Stages: n.stages, OnReplicaOf: n.cfg.SetReplicaOf, OnDemoted: n.demoted,
 		Jobs: n.turns, Libraries: n.scripts, AOF: aofForReplication{n},
 		NewClientID: func() uint64 { return n.server.NewClientID() },
 		Applied:     func(from net.Addr, db int, args [][]byte) { n.server.ShowApplied(from, db, args) },
 		PauseWrites: func(on bool) { n.server.PauseWrites(server.PauseForFailover, on) },
 	}
 	if n.cluster != nil {
-		o.Cluster = true
+		o.Cluster, o.RestoreStages = true, n.staging.Restore
 		o.InSync = n.cluster.InSync()
 		o.Node, o.Run = func() string { return string(n.cluster.Self()) }, string(n.cluster.RunID())
 	}

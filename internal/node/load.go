@@ -137,8 +137,11 @@ func (n *Node) loadRDB(ctx context.Context) (persist.Loaded, error) {
 	got, err := persist.ReadFile(ctx, n.disk, path, persist.ReadOptions{
 		Keyspace: n.keyspace, DropExpired: n.cluster == nil && len(n.cfg.ReplicaOf.Get()) == 0,
 		KeyDelay: time.Duration(n.cfg.KeyLoadDelayMicros.Get()) * time.Microsecond,
-		Progress: n.loading.progress,
+		Progress: n.loading.progress, Staged: n.cluster != nil,
 	})
+	if err == nil {
+		err = n.restoreStages(&got)
+	}
 	if err != nil {
 		return got, err
 	}

@@ -81,6 +81,9 @@ func (n *Node) reload(mode admin.ReloadMode) error {
 			return fmt.Errorf("%w: %w", admin.ErrNotSaved, err)
 		}
 	}
+	if n.staging.Busy() {
+		return errors.New("slots are being moved to this node")
+	}
 	if err := n.loadFile(mode); err != nil {
 		return err
 	}

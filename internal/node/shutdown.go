@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"net"
 	"os"
 	"strconv"
@@ -39,13 +40,20 @@ func (n *Node) signalMode(sig os.Signal) shutdown.Mode {
 	}
 }
 
+// errMoveUndecided stops a shutdown whose file would lack slots that may become the shard's.
+var errMoveUndecided = errors.New("node: the commit of a slot move into this node is undecided")
+
 // shutdownSteps is the node as a shutdown sees it (shutdown.Node).
 type shutdownSteps struct{ n *Node }
 
-// PauseWrites ends scripts that run long, too: the node would wait for them.
+// PauseWrites also ends scripts that run long, which the node would wait for, and pauses slot moves
+// into this node, whose keys would come after its last save.
 func (s shutdownSteps) PauseWrites(on bool) {
 	s.n.scripts.End(on)
 	s.n.server.PauseWrites(server.PauseForShutdown, on)
+	if s.n.cluster != nil {
+		s.n.cluster.PauseMoves(on)
+	}
 }
 
 func (s shutdownSteps) Offset() int64 { return s.n.effects.Offset() }
@@ -76,6 +84,10 @@ func (s shutdownSteps) HasSuccessors() bool {
 // Save writes nothing if the data are not whole: the existing file is better then.
 func (s shutdownSteps) Save(ctx context.Context, mode shutdown.Mode) error {
 	n := s.n
+	// Without a quorum a proposed commit stays undecided. The files then keep the staged slots for the next run.
+	if n.cluster != nil && n.cluster.SettleMoves(ctx) != nil && !n.snapshotsAreWhole() && !n.cfg.AppendOnly.Get() && !mode.Force {
+		return errMoveUndecided
+	}
 	if n.cfg.AppendOnly.Get() && n.rewrites.File().State() != aof.On && n.whole() && !mode.Force {
 		return errNoAOF
 	}

@@ -17,6 +17,9 @@ const (
 	auxReplID   = "repl-id"
 	auxOffset   = "repl-offset"
 	auxAOFBase  = "aof-base"
+	auxStages   = "rw-stages"
+	// auxStagedSlots lists the slots whose keys in the RDB are staged ones.
+	auxStagedSlots = "rw-staged-slots"
 )
 
 // AuxIdentity is the auxiliary field of Position.Identity.
@@ -36,6 +39,10 @@ type Position struct {
 	// Identity says in which shard, term and run of a cluster the data was written
 	// (replication.Identity). "": the server is not in a cluster.
 	Identity string
+	// Stages describes the slots that moves are bringing to the shard (migration.Staging). Their
+	// keys are a part of the data set then, since the stream after Offset may attach them. "": there
+	// are none, or they are left out.
+	Stages string
 }
 
 // NoPosition is the position of a data set without a known stream.
@@ -52,6 +59,9 @@ func (p *Position) fields() (out [][2]string) {
 	}
 	if p.ReplID != "" || p.Identity != "" {
 		add(auxOffset, strconv.FormatInt(p.Offset, 10))
+	}
+	if p.Stages != "" {
+		add(auxStages, p.Stages)
 	}
 	return out
 }
@@ -80,6 +90,8 @@ func (p *Position) setField(name, value string, databases int) error {
 		p.StreamDB = n
 	case AuxIdentity:
 		p.Identity = value
+	case auxStages:
+		p.Stages = value
 	}
 	return nil
 }

@@ -29,6 +29,9 @@ type ReadOptions struct {
 	// DropExpired ignores expired keys, as a primary does. A replica keeps them, since its
 	// stream will delete them.
 	DropExpired bool
+	// Staged loads the staged keys of the RDB into the hidden databases; the caller then restores
+	// Position.Stages. Otherwise they are loaded like all other keys.
+	Staged bool
 	// Replace replaces existing keys. Without it they are an error.
 	Replace bool
 	// MaxString bounds the length of a string, in bytes. 0: no limit, so data that was
@@ -82,11 +85,12 @@ func Read(ctx context.Context, src *bufio.Reader, o ReadOptions) (Loaded, error)
 }
 
 type reader struct {
-	o     ReadOptions
-	in    *rdb.Reader
-	keys  Loader
-	out   Loaded
-	begun bool
+	o      ReadOptions
+	in     *rdb.Reader
+	keys   Loader
+	out    Loaded
+	begun  bool
+	staged *slots.Set // the slots whose keys go to the hidden databases; nil: none
 }
 
 func (r *reader) read(ctx context.Context) error {
@@ -130,9 +134,16 @@ func (r *reader) at(err error) error {
 func (r *reader) aux() error {
 	name, value := r.in.Aux.Name, r.in.Aux.Value
 	switch name {
-	case AuxIdentity:
+	case AuxIdentity, auxStages, auxStagedSlots:
 		if r.begun {
 			return fmt.Errorf("%w: %s behind the first key", rdb.ErrFormat, name)
+		}
+		if name == auxStagedSlots && r.o.Staged {
+			set, err := slots.ParseSet(value)
+			if err != nil {
+				return fmt.Errorf("%w: %s: %w", rdb.ErrFormat, name, err)
+			}
+			r.staged = &set
 		}
 	case auxUsedMem:
 		r.out.UsedMem, _ = strconv.ParseInt(value, 10, 64) // a hint
@@ -165,7 +176,11 @@ func (r *reader) key(ctx context.Context) error {
 		r.out.Expired++
 		return nil // Next skips its value
 	}
-	r.keys.Access = r.o.Keyspace.Access(k.DB, now, engine.ModeApply)
+	db := k.DB
+	if r.staged != nil && r.staged.Has(slots.Of(k.Key)) {
+		db = r.o.Keyspace.StagingDB(db)
+	}
+	r.keys.Access = r.o.Keyspace.Access(db, now, engine.ModeApply)
 	if r.o.Replace {
 		r.drop(k.Key)
 	}

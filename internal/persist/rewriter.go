@@ -151,10 +151,12 @@ func (r *Rewriter) takeSnapshot(ctx context.Context, at func(aof.Stream) error) 
 				failed = at(aof.Stream{Offset: b.pos.Offset, DB: b.pos.StreamDB, Identity: b.pos.Identity})
 			}
 		},
+		Staged: func() bool { return b.pos.Stages != "" },
 	})
 	if err != nil {
 		return nil, err
 	}
+	b.commands = b.commands && b.pos.Stages == "" // only an RDB can hold staged keys
 	if b.snap = snap; failed != nil {
 		snap.Close()
 		return nil, failed

@@ -81,6 +81,11 @@ type Saver struct {
 		since    time.Time          // when it began
 		seconds  int64              // duration of the last one, -1: there was none
 		saves    int64
+		// Saves are numbered before their snapshot points: the last one that has begun, that has
+		// replaced the file, and that has failed in the background.
+		begun, written, failed int64
+		failure                error // of that one
+		last                   bool  // the save of a shutdown is running
 	}
 }
 
@@ -144,10 +149,54 @@ func (s *Saver) Save(ctx context.Context) error {
 }
 
 // SaveAtShutdown cancels the save in the background and saves, even if another snapshot is
-// running. REQUIRES: there are no writes any more.
+// running. No save begins in the background until it returns, because both would write the same
+// temporary file. REQUIRES: there are no writes any more.
 func (s *Saver) SaveAtShutdown(ctx context.Context) error {
+	setLast := func(on bool) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.mu.last = on
+	}
+	setLast(true)
+	defer setLast(false)
 	s.Cancel()
 	return s.foreground(ctx)
+}
+
+// savePoll is how often AwaitSave looks at the saves.
+const savePoll = 5 * time.Millisecond
+
+// AwaitSave returns nil once the file has all data of the moment of the call. It starts a save in
+// the background when no other snapshot is running; callers share it. It returns the error of that
+// save, or of ctx.
+func (s *Saver) AwaitSave(ctx context.Context) error {
+	s.mu.Lock()
+	after := s.mu.begun
+	s.mu.Unlock()
+	for {
+		s.mu.Lock()
+		written, failed, failure := s.mu.written, s.mu.failed, s.mu.failure
+		s.mu.Unlock()
+		switch {
+		case written > after:
+			return nil
+		case failed > after:
+			return failure
+		case s.o.Jobs.TryLock(JobSave):
+			_ = s.start() // the node is shutting down, which ends ctx
+		}
+		if err := clock.Sleep(ctx, savePoll); err != nil {
+			return err
+		}
+	}
+}
+
+// SaveSoon schedules a save if there are save points and unsaved changes. It does not block and may
+// be called with shards locked.
+func (s *Saver) SaveSoon() {
+	if s.HasSavePoints() && s.changes() > 0 {
+		s.Schedule()
+	}
 }
 
 // Cancel cancels the save in the background, if there is one, and waits for its end.
@@ -213,7 +262,7 @@ func (s *Saver) Tick() {
 func (s *Saver) start() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.mu.closed {
+	if s.mu.closed || s.mu.last {
 		s.o.Jobs.Unlock()
 		return errShutdown
 	}
@@ -247,6 +296,7 @@ func (s *Saver) finished(err error) {
 		s.log.Info("background saving cancelled")
 	default:
 		s.mu.policy.failed()
+		s.mu.failed, s.mu.failure = s.mu.begun, err
 		s.failing.Store(true)
 		s.log.Error("background saving failed", zap.String("path", s.o.Path), zap.Error(err))
 	}
@@ -314,6 +364,10 @@ func (s *Saver) Status() SaveStatus {
 
 // write takes a snapshot and replaces the file.
 func (s *Saver) write(ctx context.Context) (err error) {
+	s.mu.Lock()
+	s.mu.begun++
+	number := s.mu.begun
+	s.mu.Unlock()
 	set := s.o.Settings()
 	ks := s.o.Keyspace
 	position, changes := NoPosition, int64(0)
@@ -326,6 +380,7 @@ func (s *Saver) write(ctx context.Context) (err error) {
 			libraries = s.o.Libraries.Libraries()
 			changes = ks.Changes()
 		},
+		Staged: func() bool { return position.Stages != "" },
 	})
 	if err != nil {
 		return err
@@ -352,6 +407,7 @@ func (s *Saver) write(ctx context.Context) (err error) {
 	s.failing.Store(false)
 	s.mu.Lock()
 	s.mu.policy.succeeded(s.now())
+	s.mu.written = number
 	s.mu.Unlock()
 	s.log.Info("saved", zap.String("path", s.o.Path), zap.Int64("keys", wrote.Keys), zap.Int64("bytes", wrote.Bytes))
 	return nil

@@ -13,6 +13,7 @@ import (
 	"github.com/redwingdb/redwing/internal/engine"
 	"github.com/redwingdb/redwing/internal/persist/rdb"
 	"github.com/redwingdb/redwing/internal/resp"
+	"github.com/redwingdb/redwing/internal/slots"
 )
 
 // syncBytes is how much is written between two syncs, as in Redis. So the last sync has
@@ -95,12 +96,12 @@ func write(ctx context.Context, w io.Writer, ks *engine.Keyspace, snap *engine.S
 	if o.NowMillis == 0 {
 		o.NowMillis = time.Now().UnixMilli()
 	}
-	throttle := newThrottle()
+	throttle, staged := newThrottle(), snap.StagedSlots()
 	out = rdb.NewWriter(&throttledWriter{ctx, w, throttle}, rdb.WriterOptions{
 		Version: o.Version, Compress: o.Compress, Checksum: o.Checksum,
 		Sizes: func(db int) (uint64, uint64) { return uint64(ks.Len(db)), uint64(ks.Expires(db)) },
 	})
-	if err := writeHeader(out, ks, &o); err != nil {
+	if err := writeHeader(out, ks, staged, &o); err != nil {
 		return nil, 0, err
 	}
 	policy := ks.Eviction().Policy
@@ -122,6 +123,12 @@ func write(ctx context.Context, w io.Writer, ks *engine.Keyspace, snap *engine.S
 		}
 		n := 0
 		err = batch.Each(func(e engine.Entry) error {
+			if staged != nil && staged.Has(e.Slot) {
+				if e.DB == ks.VisibleDB(e.DB) {
+					return nil // attaching the slot drops this key, and a staged one may have its name
+				}
+				e.DB = ks.VisibleDB(e.DB)
+			}
 			n++
 			return saver.Write(&e)
 		})
@@ -161,7 +168,7 @@ func (e *throttledWriter) Write(b []byte) (int, error) {
 }
 
 // writeHeader writes everything before the keys, in the order of Redis.
-func writeHeader(out *rdb.Writer, ks *engine.Keyspace, o *WriteOptions) error {
+func writeHeader(out *rdb.Writer, ks *engine.Keyspace, staged *slots.Set, o *WriteOptions) error {
 	fields := [][2]string{
 		{auxVersion, resp.RedisVersion},
 		{auxBits, "64"},
@@ -169,6 +176,9 @@ func writeHeader(out *rdb.Writer, ks *engine.Keyspace, o *WriteOptions) error {
 		{auxUsedMem, strconv.FormatInt(ks.UsedMemory(), 10)},
 	}
 	fields = append(fields, o.Position.fields()...)
+	if staged != nil {
+		fields = append(fields, [2]string{auxStagedSlots, staged.String()})
+	}
 	base := "0"
 	if o.AOFBase {
 		base = "1"

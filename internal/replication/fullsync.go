@@ -23,6 +23,7 @@ type syncPoint struct {
 	expiring bool // fields of hashes may have an expiry
 	streamDB int  // database that the stream has selected here, -1: none
 	identity Identity
+	stages   string // persist.Position.Stages
 
 	libraries [][]byte
 }
@@ -89,7 +90,7 @@ func (rc *replicaConn) sendToOne(ctx context.Context, viaSync bool) error {
 		return err
 	}
 	defer rc.r.o.Jobs.Unlock()
-	p, err := rc.r.takeSnapshot(rc.dialect, func() []*replicaConn { return []*replicaConn{rc} })
+	p, err := rc.r.takeSnapshot(rc.audience(), func() []*replicaConn { return []*replicaConn{rc} })
 	if err != nil {
 		return err
 	}
@@ -117,13 +118,13 @@ func (r *Replication) countDropped(err error) {
 }
 
 // takeSnapshot takes a snapshot and opens the stream at the same position for the replicas that are
-// still connected. list returns them; it is called once, with r.mu held. All have the dialect d. REQUIRES: the job lock, so that there is no other snapshot.
-func (r *Replication) takeSnapshot(d dialect, list func() []*replicaConn) (syncPoint, error) {
+// still connected. list returns them; it is called once, with r.mu held. All belong to a. REQUIRES: the job lock, so that there is no other snapshot.
+func (r *Replication) takeSnapshot(a audience, list func() []*replicaConn) (syncPoint, error) {
 	set := r.settings()
 	var p syncPoint
 	var failed error
 	r.legacy.newExpiry.Store(false)
-	expiring := d != dialectLegacy && d != dialectRedwing && r.o.Keyspace.HasFieldExpiry()
+	expiring := a.dialect != dialectLegacy && a.dialect != dialectRedwing && r.o.Keyspace.HasFieldExpiry()
 	spill, err := disk.Unlinked(r.o.Dir())
 	if err != nil {
 		return p, err
@@ -132,6 +133,7 @@ func (r *Replication) takeSnapshot(d dialect, list func() []*replicaConn) (syncP
 		DB:         -1,
 		QueueBytes: r.o.SyncQueueBytes,
 		Spill:      spill, SpillBytes: set.OutputHardBytes,
+		Staged: func() bool { return p.stages != "" },
 		AtPoint: func() {
 			r.mu.Lock()
 			defer r.mu.Unlock()
@@ -147,6 +149,12 @@ func (r *Replication) takeSnapshot(d dialect, list func() []*replicaConn) (syncP
 				r.o.Log.SetBacklog(true, set.BacklogBytes)
 			}
 			r.stats.SyncSnapshots.Add(1)
+			if a.members {
+				var whole bool
+				if p.stages, whole = r.stages(); !whole {
+					r.stats.SyncsWithoutStages.Add(1)
+				}
+			}
 			p.expiring = expiring || r.legacy.newExpiry.Load()
 			p.offset, p.libraries = r.o.Log.StartOffset(), r.o.Libraries.Libraries()
 			for _, rc := range replicas {
@@ -232,7 +240,7 @@ func (r *Replication) writeRDB(ctx context.Context, w io.Writer, p syncPoint, d 
 	set := r.settings()
 	o := persist.WriteOptions{
 		Version: d.version(p.expiring), Compress: !set.NoCompress, Checksum: !set.NoChecksum,
-		Position:  persist.Position{ReplID: string(p.id), Offset: p.offset, StreamDB: p.streamDB, Identity: p.identity.String()},
+		Position:  persist.Position{ReplID: string(p.id), Offset: p.offset, StreamDB: p.streamDB, Identity: p.identity.String(), Stages: p.stages},
 		Libraries: p.libraries, AlwaysIdle: d == dialectRedwing, NowMillis: r.o.Clock.Now().UnixMilli(),
 	}
 	_, err := persist.Write(ctx, w, r.o.Keyspace, p.snapshot, o)

@@ -12,6 +12,6 @@ func (r *Replication) LinkAge() int64 {
 	return max(0, r.mono()-at)
 }
 
-// SyncSnapshots returns how many snapshots were taken for full syncs, each counted at its snapshot
-// point.
-func (r *Replication) SyncSnapshots() uint64 { return uint64(r.stats.SyncSnapshots.Load()) }
+// SyncsWithoutStages returns how many snapshots for full syncs of the shard's replicas left staged
+// slots out, each counted at its snapshot point.
+func (r *Replication) SyncsWithoutStages() uint64 { return uint64(r.stats.SyncsWithoutStages.Load()) }

@@ -122,12 +122,17 @@ func (pc *primaryConn) loadRDB(res *loadResult, src *bufio.Reader) error {
 	r := pc.r
 	// Expired keys are loaded too: the stream will delete them.
 	got, err := persist.Read(pc.l.ctx, src, persist.ReadOptions{
-		Keyspace: r.o.Keyspace, MaxString: maxStreamBulk,
+		Keyspace: r.o.Keyspace, MaxString: maxStreamBulk, Staged: r.o.RestoreStages != nil,
 		Begin:    func(p persist.Position) error { return pc.beginLoad(res, p) },
 		Progress: func(p *persist.Loaded) { pc.l.usedMem.Store(p.UsedMem) },
 	})
 	if err != nil {
 		return err
+	}
+	if r.o.RestoreStages != nil {
+		if err := r.o.RestoreStages(got.Position.Stages); err != nil {
+			return err
+		}
 	}
 	r.o.Libraries.ReplaceLibraries(got.Libraries)
 	r.o.Keyspace.NoteChanges(0, got.Keys) // all these keys are newer than any RDB file on disk

@@ -18,13 +18,21 @@ func (r *Replication) Position() (persist.Position, error) {
 	if r.isReplica.Load() {
 		p.StreamDB = r.mu.data.streamDB
 	}
-	// Files do not contain staged slots, and a node that restarts without them cannot continue the
-	// stream.
-	staging := r.o.Staging != nil && r.o.Staging()
-	if r.o.Log.Backlog().On && r.o.Log.Refused() == 0 && !staging {
+	// A node that restarts without its staged slots cannot continue the stream.
+	var whole bool
+	p.Stages, whole = r.stages()
+	if r.o.Log.Backlog().On && r.o.Log.Refused() == 0 && whole {
 		p.ReplID = string(r.mu.data.history.id)
 	}
 	return p, nil
+}
+
+// stages calls Options.Stages.
+func (r *Replication) stages() (stages string, ok bool) {
+	if r.o.Stages == nil {
+		return "", true
+	}
+	return r.o.Stages()
 }
 
 // Recover records that the data of this node, just loaded from a file, are at position p. As a
@@ -68,7 +76,7 @@ func (r *Replication) dropOtherShard(identity Identity) {
 	r.observers.BeforeReplace()
 	ks.FlushAll()
 	ks.Disown(all)
-	ks.NoteDropped(1)
+	ks.NoteMoved(1)
 }
 
 // Identity returns whose data this node has.

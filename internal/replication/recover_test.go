@@ -185,7 +185,7 @@ func TestNoPositionWithinMove(t *testing.T) {
 	for _, staging := range []bool{false, true} {
 		r := &Replication{o: n.rep.o}
 		r.mu.data.history = newHistory()
-		r.o.Staging = func() bool { return staging }
+		r.o.Stages = func() (string, bool) { return "", !staging }
 		if p, err := r.Position(); err != nil || (p.ReplID == "") != staging {
 			t.Errorf("staging %v: %+v, %v", staging, p, err)
 		}

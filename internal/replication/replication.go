@@ -48,8 +48,13 @@ type Options struct {
 	// OnDropData is called when a full sync has dropped all data of this node, before it loads any.
 	// No shard is locked. May be nil.
 	OnDropData func()
-	// Staging reports whether slots are on their way to this node, even if no key has come yet. nil: never.
-	Staging func() bool
+	// Stages describes the slots that moves are bringing to this shard, even if no key has come yet
+	// (persist.Position.Stages). ok is false if there are some that a snapshot may not contain. It is
+	// called with all shards locked. nil: there are none.
+	Stages func() (stages string, ok bool)
+	// RestoreStages is given the stages of a full sync, after their keys. No shard is locked. nil:
+	// staged keys are loaded like all others.
+	RestoreStages func(stages string) error
 	// OnReplicaOf is called when REPLICAOF or FAILOVER has made this node a replica of host and
 	// port or, with "" and "", a primary. Calls come in order. May be nil.
 	OnReplicaOf func(host, port string)
@@ -133,8 +138,8 @@ type Replication struct {
 		noReplicasSince int64          // clock.Mono; 0: there are some
 		lastPing        int64          // clock.Mono
 		handshakes      map[uint64]*handshake
-		openSyncs       map[dialect]*sharedSync // full syncs that replicas can still join
-		legacyFrom      int64                   // the stream from here on may be sent to legacy replicas
+		openSyncs       map[audience]*sharedSync // full syncs that replicas can still join
+		legacyFrom      int64                    // the stream from here on may be sent to legacy replicas
 
 		failover *failover // nil: none is running
 		waiters  map[*waiter]struct{}
@@ -165,13 +170,14 @@ type upstreamState struct {
 
 // Stats are counters for INFO.
 type Stats struct {
-	SyncFull       atomic.Int64
-	SyncPartialOK  atomic.Int64
-	SyncPartialErr atomic.Int64
-	SyncDropped    atomic.Int64 // full syncs given up because the snapshot or the replica was too slow
-	SyncSnapshots  atomic.Int64 // snapshots taken for full syncs, counted at the snapshot point
-	InBytes        atomic.Int64 // received from primaries
-	OutBytes       atomic.Int64 // sent to replicas
+	SyncFull           atomic.Int64
+	SyncPartialOK      atomic.Int64
+	SyncPartialErr     atomic.Int64
+	SyncDropped        atomic.Int64 // full syncs given up because the snapshot or the replica was too slow
+	SyncsWithoutStages atomic.Int64 // snapshots for members of the shard that left staged slots out
+	SyncSnapshots      atomic.Int64 // snapshots taken for full syncs, counted at the snapshot point
+	InBytes            atomic.Int64 // received from primaries
+	OutBytes           atomic.Int64 // sent to replicas
 }
 
 // New returns the replication of a primary without replicas.
@@ -210,7 +216,7 @@ func New(o Options) *Replication {
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	r.mu.data.history = newHistory()
 	r.mu.data.streamDB = -1
-	r.mu.openSyncs = map[dialect]*sharedSync{}
+	r.mu.openSyncs = map[audience]*sharedSync{}
 	r.mu.handshakes = map[uint64]*handshake{}
 	r.mu.waiters = map[*waiter]struct{}{}
 	r.mu.noReplicasSince = o.Clock.Mono()

@@ -11,17 +11,27 @@ import (
 	"github.com/redwingdb/redwing/internal/persist"
 )
 
-// sharedSync is one full sync for several replicas of the same dialect. The snapshot is encoded
+// sharedSync is one full sync for several replicas of the same audience. The snapshot is encoded
 // once. Replicas can join until it is taken, so those that come during another snapshot of the node
 // share the next one.
 //
 //	open --delay over, job lock taken--> snapshot --> the same bytes for each member --> done
 type sharedSync struct {
-	r         *Replication
-	dialect   dialect
+	r *Replication
+	audience
 	startNow  chan struct{} // closed when enough replicas have joined
 	startOnce sync.Once
 	members   []*syncMember // guarded by r.mu until the snapshot is taken, then fixed
+}
+
+// audience is what replicas must have in common to share a full sync.
+type audience struct {
+	dialect dialect
+	members bool // of this node's shard: only they get its staged slots
+}
+
+func (rc *replicaConn) audience() audience {
+	return audience{rc.dialect, rc.hs.node != "" && !rc.hs.rdbOnly}
 }
 
 // syncMember is a replica of a sharedSync. Its own goroutine writes to it.
@@ -65,21 +75,21 @@ func (rc *replicaConn) sendShared(ctx context.Context, _ bool) error {
 	}
 }
 
-// joinSync adds a replica to the open sharedSync of its dialect, or begins a new one. A client that
+// joinSync adds a replica to the open sharedSync of its audience, or begins a new one. A client that
 // only wants the RDB gets one of its own.
 func (r *Replication) joinSync(rc *replicaConn) *syncMember {
 	set := r.settings()
 	m := &syncMember{replica: rc, chunks: make(chan []byte, maxQueuedChunks), gone: make(chan struct{})}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	s := r.mu.openSyncs[rc.dialect]
+	s := r.mu.openSyncs[rc.audience()]
 	if s == nil || rc.hs.rdbOnly {
-		s = &sharedSync{r: r, dialect: rc.dialect, startNow: make(chan struct{})}
+		s = &sharedSync{r: r, audience: rc.audience(), startNow: make(chan struct{})}
 		delay := set.SyncDelay
 		if rc.hs.rdbOnly {
 			delay = 0
 		} else {
-			r.mu.openSyncs[rc.dialect] = s
+			r.mu.openSyncs[rc.audience()] = s
 		}
 		r.wg.Add(1)
 		go func() {
@@ -109,8 +119,8 @@ func (s *sharedSync) run(delay time.Duration) {
 
 // stopJoiningLocked lets no more replicas join. REQUIRES: r.mu held.
 func (s *sharedSync) stopJoiningLocked() {
-	if s.r.mu.openSyncs[s.dialect] == s {
-		delete(s.r.mu.openSyncs, s.dialect)
+	if s.r.mu.openSyncs[s.audience] == s {
+		delete(s.r.mu.openSyncs, s.audience)
 	}
 }
 
@@ -128,7 +138,7 @@ func (s *sharedSync) send(delay time.Duration) error {
 		return err
 	}
 	defer r.o.Jobs.Unlock()
-	p, err := r.takeSnapshot(s.dialect, func() (list []*replicaConn) {
+	p, err := r.takeSnapshot(s.audience, func() (list []*replicaConn) {
 		s.stopJoiningLocked()
 		for _, m := range s.members {
 			list = append(list, m.replica)

@@ -76,6 +76,13 @@ func (s *Set) Subtract(other *Set) {
 	}
 }
 
+// Intersect removes the slots that other lacks.
+func (s *Set) Intersect(other *Set) {
+	for i := range s {
+		s[i] &= other[i]
+	}
+}
+
 // Intersects reports whether s and other have a slot in common.
 func (s *Set) Intersects(other *Set) bool {
 	for i := range s {

@@ -398,6 +398,7 @@ func (e AssignSlots) apply(b *builder) error {
 			return fmt.Errorf("%w: %w", ErrSlotOwned, err)
 		}
 		other.Slots.Subtract(&taken)
+		b.markLeft(other, &taken) // its primary has released them without keys
 		free -= taken.Len()
 		b.event(Event{Kind: EventMoved, Node: b.named(s.Primary), Peer: b.named(other.Primary), Shard: s.ID, Slots: taken.Len()})
 		other.Open = slices.DeleteFunc(slices.Clone(other.Open), func(o OpenSlot) bool { return o.State == Migrating && taken.Has(o.Slot) })
@@ -407,6 +408,7 @@ func (e AssignSlots) apply(b *builder) error {
 	}
 	if !add.Empty() {
 		s.Slots.Union(&add)
+		s.unmarkLeft(&add)
 		s.Open = slices.DeleteFunc(slices.Clone(s.Open), func(o OpenSlot) bool { return o.State == Importing && add.Has(o.Slot) })
 	}
 	if !add.Empty() || !del.Empty() {

@@ -39,7 +39,7 @@ func (e BeginMove) apply(b *builder) error {
 	b.Moves = append(b.Moves, Move{
 		Job: e.Job, Attempt: 1, Source: e.Source, Target: e.Target,
 		SourceTerm: source.Term, TargetTerm: target.Term,
-		Slots: e.Slots, State: MoveOpen, BeganIndex: b.index,
+		Slots: e.Slots, State: MoveOpen, Waivers: e.Waivers, BeganIndex: b.index,
 		BeganMillis: e.AtMillis, UpdatedMillis: e.AtMillis,
 	})
 	return nil
@@ -63,6 +63,8 @@ func (e CommitMove) apply(b *builder) error {
 	}
 	source.Slots.Subtract(&m.Slots)
 	target.Slots.Union(&m.Slots)
+	b.markLeft(source, &m.Slots)
+	target.unmarkLeft(&m.Slots)
 	target.Epoch = b.nextEpoch()
 	b.endMove(m, MoveCommitted, e.AtMillis, "")
 	return nil

@@ -138,6 +138,8 @@ func (e SetOpenSlot) apply(b *builder) error {
 		if s.Slots.Has(e.Slot) {
 			return fmt.Errorf("slot %d: %w", e.Slot, ErrSlotOwned)
 		}
+		set := slots.SetOf(slots.Range{From: e.Slot, To: e.Slot})
+		s.unmarkLeft(&set)
 	default:
 		return fmt.Errorf("state %.32q: %w", string(e.State), ErrBadEntry)
 	}

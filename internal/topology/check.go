@@ -80,9 +80,12 @@ func (v *View) checkShards() error {
 			return err
 		}
 		for _, o := range s.Open {
-			if int(o.Slot) >= slots.Count || s.Slots.Has(o.Slot) != (o.State == Migrating) {
+			if int(o.Slot) >= slots.Count || s.Slots.Has(o.Slot) != (o.State == Migrating) || s.Left != nil && s.Left.Has(o.Slot) {
 				return broken("shard %s: slot %d is %s", s.ID, o.Slot, o.State)
 			}
+		}
+		if s.Left != nil && s.Left.Intersects(&s.Slots) {
+			return broken("shard %s owns a slot that has left it", s.ID)
 		}
 	}
 	if copies != len(v.Nodes) {

@@ -246,6 +246,14 @@ type BeginMove struct {
 	Source ShardID   `json:"source"`
 	Target ShardID   `json:"target"`
 	Slots  slots.Set `json:"slots"`
+	Waivers
+}
+
+func (e BeginMove) since() Version {
+	if e.Waivers != (Waivers{}) {
+		return Version2
+	}
+	return Version1
 }
 
 // CommitMove gives the slots of the job to its target. It is refused unless the attempt and

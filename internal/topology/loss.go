@@ -123,6 +123,7 @@ func (e GiveUp) apply(b *builder) error {
 			return err
 		}
 		to.Slots.Union(&h.Slots)
+		to.unmarkLeft(&h.Slots)
 		to.Open = slices.DeleteFunc(slices.Clone(to.Open), func(o OpenSlot) bool { return o.State == Importing && h.Slots.Has(o.Slot) })
 		to.Epoch = b.nextEpoch()
 	}

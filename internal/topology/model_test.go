@@ -214,7 +214,7 @@ func (r *stream) entry() Entry {
 		}
 		return GrowInSync{h, s.ID, r.near(s.Term), r.near(s.SetVersion), Member{id, run}}
 	case 14, 15:
-		return BeginMove{h, fmt.Sprint("job", r.IntN(60)), s.ID, r.shard().ID, r.within(s.Slots)}
+		return BeginMove{h, fmt.Sprint("job", r.IntN(60)), s.ID, r.shard().ID, r.within(s.Slots), Waivers{}}
 	case 16:
 		m := r.move()
 		return CommitMove{h, m.Job, r.near(m.Attempt), r.near(m.SourceTerm), r.near(m.TargetTerm)}

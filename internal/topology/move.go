@@ -29,6 +29,7 @@ type Move struct {
 	TargetTerm uint64    `json:"targetTerm"`
 	Slots      slots.Set `json:"slots"`
 	State      MoveState `json:"state"`
+	Waivers
 	// Reason is why the last attempt, or the job, ended.
 	Reason string `json:"reason,omitempty"`
 	// BeganIndex and EndedIndex are log indexes; EndedIndex is 0 while open.
@@ -37,6 +38,25 @@ type Move struct {
 	// BeganMillis and UpdatedMillis are the proposers' wall clocks, for people only.
 	BeganMillis   int64 `json:"beganMillis,omitempty"`
 	UpdatedMillis int64 `json:"updatedMillis,omitempty"`
+}
+
+// Waivers are the risks that an operator has accepted for a move.
+type Waivers struct {
+	// SilentReplicas: the move may be committed without the replicas that ReplicasNeeded asks for.
+	SilentReplicas bool `json:"allowSilentReplicas,omitempty"`
+	// Eviction: the target may evict its own keys to make room.
+	Eviction bool `json:"allowEviction,omitempty"`
+}
+
+// ReplicasNeeded returns how many replicas of the target must have the slots of m before the
+// commit: as many as the source has, and one if the target has any. A replica that lacks the slots
+// could otherwise be the only successor of the target's primary.
+func (v *View) ReplicasNeeded(m *Move) int {
+	source, target := v.ShardByID(m.Source), v.ShardByID(m.Target)
+	if m.SilentReplicas || source == nil || target == nil {
+		return 0
+	}
+	return min(len(target.Replicas), max(1, len(source.Replicas)))
 }
 
 // IsOpen reports whether the job is still running.

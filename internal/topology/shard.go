@@ -19,6 +19,9 @@ type Shard struct {
 	PrimaryRun RunID     `json:"primaryRun"`
 	Replicas   []NodeID  `json:"replicas,omitempty"`
 	Slots      slots.Set `json:"slots"`
+	// Left are the slots that the shard has given to another one with their keys, and has neither
+	// owned nor imported since. Views share the set; nil: none. See View.LeftSlots.
+	Left *slots.Set `json:"left,omitempty"`
 	// InSync are the copies that have every write that was confirmed to a sync client. The
 	// primary is one of them, as PrimaryRun or as a later run that continues with its data.
 	// SetVersion counts the changes within the term.

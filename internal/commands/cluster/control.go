@@ -111,8 +111,9 @@ const (
 
 // MoveRequest asks for the move of slots to the shard of a primary.
 type MoveRequest struct {
-	Slots  slots.Set
-	Target topology.NodeID
+	Slots   slots.Set
+	Target  topology.NodeID
+	Waivers topology.Waivers
 }
 
 // Progress is the state of an open slot move at one of its ends.

@@ -23,7 +23,9 @@ const maxMoves = 128
 
 // migrateSlots is Valkey's CLUSTER MIGRATESLOTS, sent to the primary of the slots:
 //
-//	SLOTSRANGE from to [from to ...] NODE id [SLOTSRANGE ...]
+//	SLOTSRANGE from to [from to ...] NODE id [ALLOW SILENT-REPLICAS] [ALLOW EVICTION] [SLOTSRANGE ...]
+//
+// ALLOW is Redwing's own; see topology.Waivers.
 func (d *Deps) migrateSlots(c *command.Ctx) error {
 	s := d.localView()
 	moves, err := s.moveRequests(c.Args[2:])
@@ -63,8 +65,18 @@ func (s *localView) moveRequests(args [][]byte) ([]MoveRequest, error) {
 		if err != nil {
 			return nil, err
 		}
-		moves = append(moves, MoveRequest{Slots: set, Target: target})
-		args = args[node+2:]
+		move := MoveRequest{Slots: set, Target: target}
+		for args = args[node+2:]; len(args) > 1 && command.Is(args[0], "allow"); args = args[2:] {
+			switch {
+			case command.Is(args[1], "silent-replicas"):
+				move.Waivers.SilentReplicas = true
+			case command.Is(args[1], "eviction"):
+				move.Waivers.Eviction = true
+			default:
+				return nil, resp.ErrSyntax
+			}
+		}
+		moves = append(moves, move)
 	}
 	if !s.isPrimary() || !s.shard().Slots.Contains(&all) {
 		return nil, errNotServed

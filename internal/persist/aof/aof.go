@@ -239,6 +239,27 @@ func (a *AOF) AwaitSynced(ctx context.Context, offset int64) error {
 	}
 }
 
+// writtenPoll is how often AwaitWritten looks at the file.
+const writtenPoll = time.Millisecond
+
+// AwaitWritten waits until the log is in the file up to offset, so that it survives the end of the
+// process. It returns an error if the AOF is not on or ctx ends.
+func (a *AOF) AwaitWritten(ctx context.Context, offset int64) error {
+	for {
+		a.Commit(true)
+		written := a.written.Load()
+		switch {
+		case a.State() != On:
+			return ErrOff
+		case written >= offset:
+			return nil
+		}
+		if err := clock.Sleep(ctx, writtenPoll); err != nil {
+			return err
+		}
+	}
+}
+
 // notifyLocked wakes the callers of AwaitSynced. REQUIRES: a.mu held.
 func (a *AOF) notifyLocked() {
 	if a.mu.changed != nil {

@@ -1,0 +1,54 @@
+package topology
+
+import "github.com/redwingdb/redwing/internal/slots"
+
+// LeftSlots returns the slots of which the log proves that s has no current keys: they went to another
+// shard together with their keys. Keys of these slots that a copy of s still has, from an old file or a
+// stream that broke off, are outdated. This is the only evidence on which a node deletes keys because
+// it does not own their slot.
+//
+// Not to own a slot is no evidence. A shard may hold the only copy of such keys: while it imports the
+// slot, after SETSLOT STABLE or DELSLOTS, and after a recovery that has lost the entry of a move.
+func (v *View) LeftSlots(s *Shard) (left slots.Set) {
+	if s.Left != nil {
+		left = *s.Left
+	}
+	if v.AtLeast(Version2) {
+		return left
+	}
+	// Version1 knows only the last atomic moves.
+	for i := range v.Moves {
+		if m := &v.Moves[i]; m.State == MoveCommitted && m.Source == s.ID {
+			left.Union(&m.Slots)
+		}
+	}
+	left.Subtract(&s.Slots)
+	for _, o := range s.Open {
+		left.Remove(o.Slot)
+	}
+	return left
+}
+
+// markLeft records that the slots of set have left s with their keys.
+func (b *builder) markLeft(s *Shard, set *slots.Set) {
+	if !b.AtLeast(Version2) {
+		return
+	}
+	left := *set
+	if s.Left != nil {
+		left.Union(s.Left)
+	}
+	s.Left = &left
+}
+
+// unmarkLeft records that s may get keys of set again.
+func (s *Shard) unmarkLeft(set *slots.Set) {
+	if s.Left == nil || !s.Left.Intersects(set) {
+		return
+	}
+	left := *s.Left
+	left.Subtract(set)
+	if s.Left = &left; left.Empty() {
+		s.Left = nil
+	}
+}
