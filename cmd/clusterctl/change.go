@@ -10,8 +10,11 @@ import (
 	"github.com/spf13/cobra"
 )
 
+// planner makes the plan of a command for the cluster of seed.
+type planner func(ctx context.Context, c *clusterctl.Conns, seed string, args []string) (*clusterctl.Plan, error)
+
 // planned returns the RunE of a command that makes a plan for a cluster and executes it.
-func (g *global) planned(make func(ctx context.Context, c *clusterctl.Conns, seed string, args []string) (*clusterctl.Plan, error)) func(*cobra.Command, []string) error {
+func (g *global) planned(make planner) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		return g.ask(cmd.Context(), func(c *clusterctl.Conns, seed string) error {
 			p, err := make(cmd.Context(), c, seed, args)
@@ -21,6 +24,24 @@ func (g *global) planned(make func(ctx context.Context, c *clusterctl.Conns, see
 			return g.execute(cmd.Context(), c, p)
 		})
 	}
+}
+
+// moveFlags adds the waivers of slot moves to a command, and makes it execute the plan of make.
+func (g *global) moveFlags(cmd *cobra.Command, make planner) *cobra.Command {
+	var w clusterctl.Waivers
+	cmd.Flags().BoolVar(&w.SilentReplicas, "allow-silent-replicas", false, "do not wait for replicas of a target that do not answer")
+	cmd.Flags().BoolVar(&w.Eviction, "allow-eviction", false, "let a target evict its own keys to make room")
+	cmd.RunE = g.planned(func(ctx context.Context, c *clusterctl.Conns, seed string, args []string) (*clusterctl.Plan, error) {
+		p, err := make(ctx, c, seed, args)
+		if err != nil {
+			return nil, err
+		}
+		if p.Allow(w); g.dryRun {
+			return p, nil
+		}
+		return p, p.CheckAllowed()
+	})
+	return g.planFlags(cmd)
 }
 
 func newCreate(g *global) *cobra.Command {
@@ -90,15 +111,14 @@ back. The other primaries take over its slots. Its keys are lost.`,
   clusterctl -a 10.0.0.1:7000 remove-node 1f6a --dry-run
   clusterctl -a 10.0.0.1:7000 remove-node 10.0.0.7:7000 --lose-data`,
 		Args: exactly(1),
-		RunE: g.planned(func(ctx context.Context, c *clusterctl.Conns, seed string, args []string) (*clusterctl.Plan, error) {
-			if loseData {
-				return clusterctl.PlanGiveUp(ctx, c, seed, args[0])
-			}
-			return clusterctl.PlanRemoveNode(ctx, c, seed, args[0])
-		}),
 	}
 	cmd.Flags().BoolVar(&loseData, "lose-data", false, "give up a shard whose nodes are all dead, and lose its keys")
-	return g.planFlags(cmd)
+	return g.moveFlags(cmd, func(ctx context.Context, c *clusterctl.Conns, seed string, args []string) (*clusterctl.Plan, error) {
+		if loseData {
+			return clusterctl.PlanGiveUp(ctx, c, seed, args[0])
+		}
+		return clusterctl.PlanRemoveNode(ctx, c, seed, args[0])
+	})
 }
 
 func newFailover(g *global) *cobra.Command {
@@ -183,15 +203,14 @@ number again.`,
 		Example: `  clusterctl -a 10.0.0.1:7000 reshard --to 10.0.0.7:7000 --slots 2000
   clusterctl -a 10.0.0.1:7000 reshard --to 10.0.0.7:7000 --slots 500 --from 10.0.0.1:7000 --dry-run`,
 		Args: exactly(0),
-		RunE: g.planned(func(ctx context.Context, c *clusterctl.Conns, seed string, _ []string) (*clusterctl.Plan, error) {
-			return clusterctl.PlanReshard(ctx, c, seed, o)
-		}),
 	}
 	cmd.Flags().StringSliceVar(&o.From, "from", nil, "`NODE`s that give up slots (default: all other primaries)")
 	cmd.Flags().StringVar(&o.To, "to", "", "`NODE` that receives the slots")
 	cmd.Flags().IntVar(&o.Slots, "slots", 0, "number of slots to move")
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error { return requireFlags(cmd, "to", "slots") }
-	return g.planFlags(cmd)
+	return g.moveFlags(cmd, func(ctx context.Context, c *clusterctl.Conns, seed string, _ []string) (*clusterctl.Plan, error) {
+		return clusterctl.PlanReshard(ctx, c, seed, o)
+	})
 }
 
 func newRebalance(g *global) *cobra.Command {
@@ -207,18 +226,17 @@ them.`,
   clusterctl -a 10.0.0.1:7000 rebalance --use-empty
   clusterctl -a 10.0.0.1:7000 rebalance --weight 10.0.0.7:7000=2 --weight 10.0.0.8:7000=0`,
 		Args: exactly(0),
-		RunE: g.planned(func(ctx context.Context, c *clusterctl.Conns, seed string, _ []string) (*clusterctl.Plan, error) {
-			var err error
-			if o.Weights, err = parseWeights(weights); err != nil {
-				return nil, err
-			}
-			return clusterctl.PlanRebalance(ctx, c, seed, o)
-		}),
 	}
 	cmd.Flags().StringSliceVar(&weights, "weight", nil, "`NODE=WEIGHT`: relative share of a node (default 1); 0 empties it")
 	cmd.Flags().BoolVar(&o.UseEmpty, "use-empty", false, "also give slots to primaries that have none")
 	cmd.Flags().Float64Var(&o.Threshold, "threshold", 2, "do nothing if all primaries are within this many percent of their share")
-	return g.planFlags(cmd)
+	return g.moveFlags(cmd, func(ctx context.Context, c *clusterctl.Conns, seed string, _ []string) (*clusterctl.Plan, error) {
+		var err error
+		if o.Weights, err = parseWeights(weights); err != nil {
+			return nil, err
+		}
+		return clusterctl.PlanRebalance(ctx, c, seed, o)
+	})
 }
 
 func parseWeights(list []string) (map[string]float64, error) {

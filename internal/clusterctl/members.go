@@ -154,6 +154,7 @@ func (p *Plan) drain(st *State, node *Node) error {
 		return err
 	}
 	p.Steps = append(p.Steps, append(running, moveSteps(st, moves)...)...)
+	p.noteCopies(st)
 	return nil
 }
 

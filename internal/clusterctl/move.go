@@ -109,7 +109,7 @@ func (c *Conns) tryBegin(ctx context.Context, s Step, rest slots.Set) error {
 		return fmt.Errorf("%w: %s no longer owns all of the slots", ErrStalePlan, s.Node)
 	}
 	args := rangeArgs([]any{"CLUSTER", "MIGRATESLOTS", "SLOTSRANGE"}, &rest)
-	_, err = c.Do(ctx, source.Addr, append(args, "NODE", target.ID)...)
+	_, err = c.Do(ctx, source.Addr, append(append(args, "NODE", target.ID), s.Waivers.args()...)...)
 	return err
 }
 
@@ -123,8 +123,12 @@ type follower struct {
 	members *State          // the latest state, for the addresses to ask
 
 	seen       string
+	waits      string // why a job does not go on, for an error
 	lastChange time.Time
 }
+
+// phasePersist is the state of a job whose target writes the slots to its files.
+const phasePersist = "persist"
 
 // followPeriod is how often a follower reads the state.
 const followPeriod = 100 * time.Millisecond
@@ -139,7 +143,7 @@ func (f *follower) run(ctx context.Context) error {
 			return err
 		}
 		if time.Since(f.lastChange) > f.c.o.Timeout {
-			return fmt.Errorf("%w: no progress for %v; the moves continue in the cluster, clusterctl migrations shows them", ErrTimeout, f.c.o.Timeout)
+			return fmt.Errorf("%w: no progress for %v%s; the moves continue in the cluster, clusterctl migrations shows them", ErrTimeout, f.c.o.Timeout, f.waits)
 		}
 		select {
 		case <-tick.C:
@@ -184,7 +188,15 @@ func (f *follower) poll(ctx context.Context) (over bool, err error) {
 		phase = phases(running)
 	}
 	f.pr.Moved(f.total-left, f.total, share(f.total-left, f.total, running), phase)
-	if now := fmt.Sprint(left, phase); now != f.seen {
+	f.waits = ""
+	saving := false // a save of all data shows no progress here; the target ends the job if it fails
+	for i := range running {
+		saving = saving || running[i].State == phasePersist
+		if running[i].Message != "" {
+			f.waits = " (" + string(running[i].Message) + ")"
+		}
+	}
+	if now := fmt.Sprint(left, phase); now != f.seen || saving {
 		f.seen, f.lastChange = now, time.Now()
 	}
 	return false, nil

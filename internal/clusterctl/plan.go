@@ -32,6 +32,7 @@ type Step struct {
 	Version    int64 `json:"protocol_version,omitempty"`
 	Keys       int64 `json:"keys,omitempty"`  // approximate number to copy
 	Bytes      int64 `json:"bytes,omitempty"` // memory that Node uses for its data
+	Waivers
 }
 
 // Action is what a step does.
@@ -160,7 +161,8 @@ type Plan struct {
 	Notes orEmpty[string] `json:"notes"` // for the operator to read before confirming
 	Steps orEmpty[Step]   `json:"steps"`
 
-	basis basis
+	basis  basis
+	silent []string // failed replicas of targets, unless they are waived
 }
 
 // Print writes the plan as text or as JSON.
@@ -216,8 +218,11 @@ type Progress interface {
 
 // Apply runs the steps of p in order. Consecutive slot moves are started together; the cluster then
 // finishes them even if this tool ends. Apply returns ErrStalePlan before the first change if the
-// cluster has changed since the plan was made.
+// cluster has changed since the plan was made, and the error of CheckAllowed.
 func (p *Plan) Apply(ctx context.Context, c *Conns, pr Progress) error {
+	if err := p.CheckAllowed(); err != nil {
+		return err
+	}
 	if err := p.basis.checkUnchanged(ctx, c); err != nil {
 		return err
 	}

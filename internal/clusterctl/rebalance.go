@@ -73,6 +73,7 @@ func PlanRebalance(ctx context.Context, c *Conns, seed string, o RebalanceOption
 		p.Notes = append(p.Notes, runningNote(n))
 	}
 	p.Steps = append(running, moveSteps(st, moves)...)
+	p.noteCopies(st)
 	return p, nil
 }
 

@@ -55,6 +55,7 @@ func PlanReshard(ctx context.Context, c *Conns, seed string, o ReshardOptions) (
 		p.Notes = append(p.Notes, runningNote(moving))
 	}
 	p.Steps = append(running, moveSteps(st, moves)...)
+	p.noteCopies(st)
 	return p, nil
 }
 

@@ -261,6 +261,9 @@ func parseRanges(args []string) (set slots.Set, err error) {
 
 // migrateLocked starts a job: SLOTSRANGE from to ... NODE id. REQUIRES: w.mu held.
 func (w *World) migrateLocked(n *Node, args []string) ([]byte, func()) {
+	for len(args) > 2 && args[len(args)-2] == "ALLOW" {
+		args = args[:len(args)-2]
+	}
 	set, err := parseRanges(args[1 : len(args)-2])
 	if err != nil {
 		return failure("ERR " + err.Error()), nil
