@@ -183,14 +183,15 @@ func (a *AOF) setStateLocked(s State) {
 		a.lastSynced.Store(a.synced.Load())
 	}
 	a.state.Store(int32(s))
+	// Changed comes before writes go on: it is what makes their replies wait for the new file.
+	if a.o.Changed != nil {
+		a.o.Changed(s, a.synced.Load())
+	}
 	if s == On || s == Off {
 		a.replaced.Store(false)
 	}
 	a.wakeWaitersLocked()
 	a.notifyLocked()
-	if a.o.Changed != nil {
-		a.o.Changed(s, a.synced.Load())
-	}
 }
 
 // Failure returns the error of the last write or fsync. Until it is nil, no write can be
