@@ -596,3 +596,13 @@ func (n *testNode) runLocked(db int, spec *command.Spec, args [][]byte, at int, 
 	}
 	return string(out.Buf), nil
 }
+
+// raiseVersion gives the cluster protocol version 2. It is formed with version 1, whose full syncs leave
+// stages out, as those of replicate do.
+func (c *testCluster) raiseVersion() {
+	e := topology.RaiseVersion{Version: topology.Version2}
+	for _, n := range c.nodes {
+		e.Runs = append(e.Runs, topology.Member{Node: n.id, Run: n.run})
+	}
+	c.log.must(e)
+}

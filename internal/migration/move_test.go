@@ -237,6 +237,7 @@ func logStatus(t testing.TB, n *testNode) {
 
 func TestMoveUnderWriters(t *testing.T) {
 	c, a1, a2, b1, b2 := newCluster(t)
+	c.raiseVersion()
 	m := load(t, a1, 20_000)
 	stop := writers(c, m, 4)
 	began := time.Now()
@@ -329,6 +330,7 @@ func (c *testCluster) failover(shard topology.ShardID, dead, successor *testNode
 
 func TestTargetDiesMidway(t *testing.T) {
 	c, a1, a2, b1, b2 := newCluster(t)
+	c.raiseVersion()
 	m := load(t, a1, 5000)
 	a1.rate.Store(200 << 10)
 	stop := writers(c, m, 2)
@@ -604,6 +606,7 @@ func TestCommitRefusedThenUnknown(t *testing.T) {
 // FLUSHALL at the source empties the stage, but no other data of the target.
 func TestFlushDuringTheMove(t *testing.T) {
 	c, a1, a2, b1, b2 := newCluster(t)
+	c.raiseVersion()
 	load(t, a1, 3000)
 	first, err := a1.mover.Begin(context.Background(), shardA, shardB, slots.SetOf(slots.Range{From: 12000, To: 12999}), topology.Waivers{})
 	if err != nil {
