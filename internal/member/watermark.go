@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"sync"
 	"sync/atomic"
+	"syscall"
 
 	"go.uber.org/zap"
 
@@ -60,7 +61,7 @@ func (w *watermarks) open(c *Cluster) {
 	case err == nil:
 		w.stated.Store(mark)
 		w.mu.last = mark.Position
-	case !errors.Is(err, fs.ErrNotExist):
+	case !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR): // without its folder the node does not start
 		c.log.Warn("watermark not read", zap.String("file", w.path()), zap.Error(err))
 	}
 }

@@ -106,7 +106,7 @@ func TestReplicaHangsDuringMove(t *testing.T) {
 	stand := d.replicaOf(1)
 	d.signal(stand, syscall.SIGSTOP)
 	defer d.signal(stand, syscall.SIGCONT)
-	d.ctl("reshard", "--from", d.addr(0), "--to", d.addr(1), "--slots", "5000", "--yes").want(t, 0)
+	d.ctl("reshard", "--from", d.addr(0), "--to", d.addr(1), "--slots", "5000", "--allow-silent-replicas", "--yes").want(t, 0)
 	d.signal(stand, syscall.SIGCONT)
 	realnode.Eventually(t, 30*time.Second, func() error {
 		var keys [2]int64

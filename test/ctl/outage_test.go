@@ -77,7 +77,9 @@ func TestOutage(t *testing.T) {
 		}
 		return nil
 	})
-	if r := d.ctl("status"); !strings.HasPrefix(r.out, "DOWN: the 5461 slots of "+d.addr(replica)+" are not served\ncluster fail, 10923 of 16384 slots") {
+	// The reason follows as soon as the leader has logged for whom the shard waits.
+	down := regexp.MustCompile(`^DOWN: the 5461 slots of ` + d.addr(replica) + ` are not served(: no copy .* waits for .*)?\ncluster fail, 10923 of 16384 slots`)
+	if r := d.ctl("status"); !down.MatchString(r.out) {
 		t.Errorf("status: %s", r)
 	}
 	d.ctl("check").want(t, 3, d.addr(replica)+" is the primary of a shard that is down: 5461 slots are not served", "10923 of 16384")

@@ -57,15 +57,6 @@ func canon(words []string, v commandtest.Reply) commandtest.Reply {
 	return v
 }
 
-// canonOf is canon of the bytes of a reply, as text.
-func canonOf(words []string, raw string) string {
-	v, err := commandtest.Parse([]byte(raw))
-	if err != nil {
-		return raw
-	}
-	return plain(canon(words, v))
-}
-
 // unsorted reports whether the order of a SORT is undefined: BY a name without an asterisk, or BY
 // values that may be equal.
 func unsorted(words []string) bool {
