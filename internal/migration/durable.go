@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/redwingdb/redwing/internal/clock"
+	"github.com/redwingdb/redwing/internal/slots"
 	"github.com/redwingdb/redwing/internal/topology"
 )
 
@@ -56,6 +57,20 @@ func (m *Mover) checkReplicas(v *topology.View, job string, offset int64) error 
 	return fmt.Errorf("waiting for replicas of the target: %s", strings.Join(missing, ", "))
 }
 
+// checkNoOwnKeys returns an error if this node has keys of a slot of mv that are not known to be
+// outdated. They may be the only copy, and the staged keys would replace them.
+func (m *Mover) checkNoOwnKeys(v *topology.View, mv *topology.Move, left *slots.Set) error {
+	if !v.AtLeast(topology.Version2) {
+		return nil // the log does not know all slots that have left
+	}
+	for slot := range mv.Slots.Each() {
+		if !left.Has(slot) && m.o.Keyspace.SlotKeys(slot) > 0 {
+			return fmt.Errorf("the target has keys of slot %d that the move would delete: finish their import with SETSLOT and MIGRATE, or delete them there with CLUSTER FLUSHSLOT", slot)
+		}
+	}
+	return nil
+}
+
 // awaitReplicas waits until the linked replicas have the log up to offset, and checks that
 // they are enough.
 func (t *target) awaitReplicas(ctx context.Context, offset int64) error {
@@ -70,7 +85,7 @@ func (t *target) awaitReplicas(ctx context.Context, offset int64) error {
 
 // persist tells the source when the files and the replicas have its snapshot.
 func (t *target) persist() error {
-	if t.progress.keysDone.Load() > 0 {
+	if t.progress.keysDone.Load() > 0 || t.returning {
 		if err := t.m.o.Files.Persist(t.ctx); err != nil {
 			if t.ctx.Err() != nil {
 				return err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
@@ -32,6 +33,7 @@ type Mover struct {
 	log       *zap.Logger
 	wake      chan struct{}
 	sourceSem chan struct{}  // semaphore: one token for each connection as a source, in the order of requests
+	sweptTerm atomic.Uint64  // the last term in which this primary has dropped slots that have left
 	wg        sync.WaitGroup // every goroutine but Run's
 
 	mu struct {

@@ -252,6 +252,18 @@ func (s *Staging) releaseEmpty(name string, set *slots.Set) {
 	})
 }
 
+// dropSlots deletes some slots of a stage, with their data. REQUIRES: no shard locked.
+func (s *Staging) dropSlots(name string, set *slots.Set) {
+	byShard(s.ks, set, func(m engine.ShardMask, part *slots.Set) {
+		s.ks.Lock(m)
+		defer s.ks.Unlock(m)
+		staged, _ := s.remaining(name)
+		part.Intersect(&staged)
+		s.empty(part)
+		s.removeSlots(name, part)
+	})
+}
+
 // drop deletes a stage and its data. REQUIRES: the shards of its slots locked.
 func (s *Staging) drop(name string) {
 	set, _ := s.remaining(name)

@@ -45,7 +45,8 @@ func (m *Mover) sweep(v *topology.View) (again time.Duration) {
 			m.resolveOnReplica(v, shard, &st)
 		}
 	}
-	if primary {
+	// The evidence of version 1 is weaker, so it is used only once, for the data that a primary takes over.
+	if primary && (m.sweptTerm.Swap(shard.Term) != shard.Term || v.AtLeast(topology.Version2)) {
 		m.dropLeftSlots(v)
 	}
 	if m.o.Staging.Busy() {
@@ -89,7 +90,7 @@ func (m *Mover) PrepareImport(ctx context.Context, slot slots.Slot) error {
 			return err
 		}
 	}
-	if m.o.Keyspace.SlotKeys(slot) > 0 {
+	if m.o.Keyspace.SlotKeys(slot) > 0 && m.o.Topology.View().AtLeast(topology.Version2) {
 		set := slots.SetOf(slots.Range{From: slot, To: slot})
 		m.dropMovedSlots(&set)
 	}
@@ -123,6 +124,10 @@ func (m *Mover) resolveOnPrimary(v *topology.View, shard *topology.Shard, st *st
 		// stage and brought the records as normal keys.
 		bare := m.emptySlots(st)
 		m.o.Staging.releaseEmpty(st.name, &bare)
+		// A stage from an old file may have slots that the shard no longer owns, or has never got.
+		foreign := st.slots
+		foreign.Subtract(&shard.Slots)
+		m.o.Staging.dropSlots(st.name, &foreign)
 		// It is unknown which replicas have the stage, so all records are sent again.
 		m.attach(st.tag, st.name, nil, 0)
 		m.log.Info("attached slots that a former primary has staged", zap.String("job", st.tag.Job), zap.Int("slots", st.slots.Len()))

@@ -85,14 +85,15 @@ func (s shutdownSteps) HasSuccessors() bool {
 func (s shutdownSteps) Save(ctx context.Context, mode shutdown.Mode) error {
 	n := s.n
 	// Without a quorum a proposed commit stays undecided. The files then keep the staged slots for the next run.
-	if n.cluster != nil && n.cluster.SettleMoves(ctx) != nil && !n.snapshotsAreWhole() && !n.cfg.AppendOnly.Get() && !mode.Force {
-		return errMoveUndecided
-	}
+	undecided := n.cluster != nil && n.cluster.SettleMoves(ctx) != nil
 	if n.cfg.AppendOnly.Get() && n.rewrites.File().State() != aof.On && n.whole() && !mode.Force {
 		return errNoAOF
 	}
 	if mode.NoSave || !mode.Save && !n.saves.HasSavePoints() || !n.whole() {
 		return nil
+	}
+	if undecided && !n.snapshotsAreWhole() && !n.cfg.AppendOnly.Get() && !mode.Force {
+		return errMoveUndecided
 	}
 	n.log.Info("saving before exit")
 	return n.saves.SaveAtShutdown(ctx)

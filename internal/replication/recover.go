@@ -75,7 +75,11 @@ func (r *Replication) dropOtherShard(identity Identity) {
 	ks.Own(all)
 	r.observers.BeforeReplace()
 	ks.FlushAll()
+	ks.FlushStaged()
 	ks.Disown(all)
+	if r.o.OnDropData != nil {
+		r.o.OnDropData()
+	}
 	ks.NoteMoved(1)
 }
 

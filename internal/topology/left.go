@@ -16,10 +16,14 @@ func (v *View) LeftSlots(s *Shard) (left slots.Set) {
 	if v.AtLeast(Version2) {
 		return left
 	}
-	// Version1 knows only the last atomic moves.
+	// Version1 knows only the last atomic moves, and not whether an import has begun and ended since.
 	for i := range v.Moves {
-		if m := &v.Moves[i]; m.State == MoveCommitted && m.Source == s.ID {
+		switch m := &v.Moves[i]; {
+		case m.State != MoveCommitted:
+		case m.Source == s.ID:
 			left.Union(&m.Slots)
+		case m.Target == s.ID:
+			left.Subtract(&m.Slots)
 		}
 	}
 	left.Subtract(&s.Slots)

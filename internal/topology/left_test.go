@@ -14,9 +14,6 @@ func TestLeftSlots(t *testing.T) {
 			}
 		}
 		released := func(from, to int) []Release { return []Release{{a, s.shard(0).Term, setOf(from, to)}} }
-		s.ok(BeginMove{Job: "j", Source: a, Target: b, Slots: setOf(0, 9)})
-		expect("", "")
-		s.ok(CommitMove{Job: "j", Attempt: 1, SourceTerm: s.shard(0).Term, TargetTerm: s.shard(1).Term})
 		if version == Version2 {
 			raise := RaiseVersion{Version: version}
 			for _, n := range s.v.Nodes {
@@ -24,6 +21,9 @@ func TestLeftSlots(t *testing.T) {
 			}
 			s.ok(raise)
 		}
+		s.ok(BeginMove{Job: "j", Source: a, Target: b, Slots: setOf(0, 9)})
+		expect("", "")
+		s.ok(CommitMove{Job: "j", Attempt: 1, SourceTerm: s.shard(0).Term, TargetTerm: s.shard(1).Term})
 		expect("0-9", "0-9")
 		s.ok(AssignSlots{Shard: b, Add: setOf(10, 10), Releases: released(10, 10)}) // SETSLOT NODE
 		expect("0-9", "0-10")

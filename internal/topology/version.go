@@ -3,8 +3,6 @@ package topology
 import (
 	"fmt"
 	"slices"
-
-	"github.com/redwingdb/redwing/internal/slots"
 )
 
 // Version is a version of the cluster protocol: the kinds of entries and the rules of Apply, the
@@ -118,16 +116,7 @@ func (e RaiseVersion) apply(b *builder) error {
 			return fmt.Errorf("run %s of node %s has not confirmed protocol version %d: %w", n.Run, n.ID, e.Version, ErrStaleRun)
 		}
 	}
-	left := make([]slots.Set, len(b.Shards))
-	for i := range left {
-		left[i] = b.LeftSlots(&b.Shards[i])
-	}
 	b.RaisedTo = e.Version
-	for i := range left {
-		if !left[i].Empty() {
-			b.Shards[i].Left = &left[i]
-		}
-	}
 	b.event(Event{Kind: EventConfig, Text: Describe(e)})
 	return nil
 }

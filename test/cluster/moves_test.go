@@ -301,7 +301,12 @@ func TestKeysOfAbandonedImportStay(t *testing.T) {
 	m.awaitJob("success")
 	m.target.migrate(m.source, 4)
 	m.source.must("CLUSTER", "SETSLOT", movingSlot, "STABLE")
+	m.target.must("CLUSTER", "SETSLOT", movingSlot, "STABLE")
 	nodes{m.source}.killAndStart()
+	m.source, m.target = m.target, m.source
+	m.begin()
+	m.awaitJob("that the move would delete")
+	m.source, m.target = m.target, m.source
 	m.source.await("OK", "CLUSTER", "SETSLOT", movingSlot, "IMPORTING", m.target.id())
 	m.source.awaitKeys(4)
 }
