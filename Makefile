@@ -50,10 +50,12 @@ ARM64     ?= $(UNITS)
 test-arm64: redis qemu ## run the unit tests for arm64 under qemu-user, ARM64=./internal/lua/...
 	GOARCH=arm64 $(GO) test -short -timeout 60m -exec qemu-aarch64 $(ARM64)
 
+# These take six minutes with the race detector. test/ctl and test/nemesis run clusters under it too.
+RACE_SKIP ?= ./internal/sim ./test/cluster ./test/web
 race: export CGO_ENABLED = 1
-race: redis build ## run the tests with the race detector and checked arenas
-	$(GO) test -short -race -tags arenacheck -timeout 30m $(UNITS)
-	$(GO) test -short -race -tags arenacheck -timeout 30m -count=1 -p 1 $(WHOLE)
+race: redis build ## run most tests with the race detector and checked arenas; all with RACE_SKIP=
+	$(GO) test -short -race -tags arenacheck -timeout 30m $$($(GO) list $(PACKAGES) | grep -vFx "$$($(GO) list $(WHOLE) $(RACE_SKIP))")
+	$(GO) test -short -race -tags arenacheck -timeout 30m -count=1 -p 1 $(filter-out $(RACE_SKIP),$(WHOLE))
 
 lint: ## gofmt, go vet, staticcheck, go mod tidy
 	@out=$$(gofmt -l $$(git ls-files '*.go')); if [ -n "$$out" ]; then echo "gofmt:"; echo "$$out"; exit 1; fi
