@@ -163,7 +163,7 @@ func TestShutdownOfTarget(t *testing.T) {
 	m := newMoving(t)
 	m.source.fill("b", 500, 1000)
 	m.target.fill("a", 100, 10)
-	m.target.must("CONFIG", "SET", "rdb-key-save-delay", 2000)
+	m.target.must("CONFIG", "SET", "rdb-key-save-delay", 20_000)
 	m.source.must("CONFIG", "SET", "cluster-move-max-rate", "64kb")
 	m.begin()
 	m.awaitCopying()
