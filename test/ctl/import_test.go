@@ -125,7 +125,8 @@ func importInterrupted(t *testing.T, d *dev, primaries []string) {
 	wantSame(t, contentOf(t, primaries...), contentOf(t, s.Addr()))
 }
 
-// whileCopying runs an import and calls f when the first keys have arrived.
+// whileCopying runs an import and calls f when the first keys have arrived. The import does not wait
+// for f and may pause the source meanwhile: a test that writes to the source in f uses importing.
 func whileCopying(t *testing.T, d *dev, r *running, f func()) result {
 	t.Helper()
 	pipe, err := r.pipe()
@@ -163,8 +164,7 @@ func importExpiries(t *testing.T, d *dev, primaries []string) {
 	if _, err := p.Exec(ctx); err != nil {
 		t.Fatal(err)
 	}
-	r := command("-a", d.addr(0), "import", "--from", s.Addr(), "--flush", "--yes", "--pause", "60s")
-	out := whileCopying(t, d, r, func() {
+	importing(t, d, replacing(s.Addr()), func(*said) {
 		d.signal(1, syscall.SIGSTOP)
 		defer d.signal(1, syscall.SIGCONT)
 		p := c.Pipeline()
@@ -178,12 +178,12 @@ func importExpiries(t *testing.T, d *dev, primaries []string) {
 		}
 		awaitExpiry(t, c)
 	})
-	out.want(t, 0, "imported")
-	got := contentOf(t, primaries...)
-	if len(got) != 1000 {
-		t.Errorf("%d keys", len(got))
-	}
-	wantSame(t, got, contentOf(t, s.Addr()))
+	wantSame(t, contentOf(t, primaries...), contentOf(t, s.Addr()))
+}
+
+// replacing returns the options of import --flush.
+func replacing(from string) clusterctl.ImportOptions {
+	return clusterctl.ImportOptions{From: from, Flush: true, Samples: clusterctl.DefaultSamples}
 }
 
 // awaitExpiry waits until the key canary has expired.
@@ -225,8 +225,7 @@ func importFieldExpiries(t *testing.T, d *dev, primaries []string) {
 	if _, err := p.Exec(ctx); err != nil {
 		t.Fatal(err)
 	}
-	r := command("-a", d.addr(0), "import", "--from", e.addr(0), "--flush", "--yes", "--pause", "60s")
-	out := whileCopying(t, d, r, func() {
+	importing(t, d, replacing(e.addr(0)), func(*said) {
 		d.signal(1, syscall.SIGSTOP)
 		defer d.signal(1, syscall.SIGCONT)
 		p := c.Pipeline()
@@ -239,7 +238,6 @@ func importFieldExpiries(t *testing.T, d *dev, primaries []string) {
 		}
 		awaitExpiry(t, c)
 	})
-	out.want(t, 0, "imported")
 	got, want := contentOf(t, primaries...), contentOf(t, e.addr(0))
 	if len(got) != 201 {
 		t.Errorf("%d keys", len(got))
