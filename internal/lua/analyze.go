@@ -506,6 +506,7 @@ func (f *flow) capture(p *proto) {
 		}
 		v := &f.r[from.index]
 		if v.kind == isUnknown || v.kind == isConstant { // constants are numbered by function
+			f.require(!v.pinned) // on another path; this closure could change what the earlier one relies on
 			v.kind, v.constant, v.shared = isUnknown, 0, true
 		} else {
 			v.pinned = true

@@ -73,6 +73,7 @@ func TestProof(t *testing.T) {
 		"local key = KEYS[1] local function f() return redis.call('get', key) end key = 'k' return f()",
 		"local key local function f() key = 'k' end key = KEYS[1] f() return redis.call('get', key)",
 		"local key, f = KEYS[1] if ARGV[1] then f = function() redis.call('get', key) end else key = 'j' end key = 'k' f()",
+		"local key, f = KEYS[1] if ARGV[1] then f = function() redis.call('get', key) end else key = 'j' end local function g() key = 'k' end g() f()",
 		"local c local function f() c('get', 'k') end c = redis.call f()",
 		"local function f() return redis end f().call('get', 'k')",
 		"return pcall(redis.call, 'get', 'k')",
