@@ -69,6 +69,9 @@ func (n *Nested) Reset() {
 	n.Key = nil
 }
 
+// InExec reports whether the outer command is part of a transaction. REQUIRES: EnterNested.
+func (n *Nested) InExec() bool { return n.outer.inExec }
+
 // EnterNested makes c ready for RunNested.
 func (c *Ctx) EnterNested(n *Nested) {
 	n.outer = outer{c.Spec, c.Args, c.Out, c.DB, c.InExec, c.keyArg, c.keySlot, c.Held}

@@ -164,6 +164,7 @@ func usableDir(dir string) error {
 // Run serves until stop ends, a signal or SHUTDOWN asks for the end, or a part of the node
 // fails. A signal and SHUTDOWN have no effect if the data have to be saved first and cannot
 // be. SIGHUP only reopens the log file and reads the certificates again. signals may be nil.
+// The process must exit when Run returns: after a shutdown past a stuck script, the parts still run.
 func (n *Node) Run(stop context.Context, signals <-chan os.Signal) error {
 	// The parts outlive stop: the shutdown needs them to hand the shard over.
 	ctx, cancel := context.WithCancelCause(context.WithoutCancel(stop))
@@ -210,6 +211,12 @@ func (n *Node) Run(stop context.Context, signals <-chan os.Signal) error {
 		run("loading", n.load)
 	}
 	cause := n.shutdown.Run(ctx, stop, signals)
+	if !n.shutdown.Drained() { // the parts would wait for the script's shards
+		n.scripts.Abandon()
+		n.log.Warn("node stopped during a write, as in a crash: nothing was saved, and no part of that write remains")
+		n.logFile.Close()
+		return cause
+	}
 	cancel(nil)
 	n.closeWeb()
 	if n.cluster != nil {

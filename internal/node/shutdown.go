@@ -56,6 +56,13 @@ func (s shutdownSteps) PauseWrites(on bool) {
 	}
 }
 
+func (s shutdownSteps) ScriptStuck() bool { return s.n.scripts.Stuck() }
+
+func (s shutdownSteps) NeedsSave(mode shutdown.Mode) bool {
+	kept := s.n.cfg.AppendOnly.Get() || s.n.saves.HasSavePoints()
+	return mode.Save || !mode.NoSave && kept && s.n.rewrites.File().State() != aof.On
+}
+
 func (s shutdownSteps) Offset() int64 { return s.n.effects.Offset() }
 
 // Lagging leaves out replicas that are still in a full sync. In a cluster it returns none as

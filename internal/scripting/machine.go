@@ -51,6 +51,7 @@ const (
 	notEnded ending = iota
 	byUser
 	byNode
+	abandoned // see Runtime.Abandon
 )
 
 // watched is what other goroutines see of a run.
@@ -60,6 +61,7 @@ type watched struct {
 	sync.Mutex
 	busy   bool
 	wrote  bool
+	inExec bool
 	killed ending
 	shards atomic.Uint64 // held by a busy run
 	away   atomic.Bool   // the run is off the loop

@@ -1,6 +1,7 @@
 package scripting
 
 import (
+	"slices"
 	"time"
 
 	"github.com/redwingdb/redwing/internal/command"
@@ -16,10 +17,10 @@ const (
 	lookTime = 10 * time.Millisecond
 	// idleLooks is after how many looks without scripts the watcher sleeps.
 	idleLooks = 20
-	// endingTime is how long a run that has not written may last when the node shuts down. One that has
-	// written is left to finish until it is busy, but no longer than maxEndingTime.
-	endingTime    = 100 * time.Millisecond
-	maxEndingTime = 10 * time.Second
+	// endingTime is how long a run that has not written may last when the node shuts down.
+	endingTime = 100 * time.Millisecond
+	// stuckTime is after which time a run is stuck even if it is not busy.
+	stuckTime = 10 * time.Second
 )
 
 // Source of the texts: Redis 7.2, server.c and script.c.
@@ -51,8 +52,34 @@ func (r *Runtime) Close() {
 }
 
 // End ends scripts that run long (see endingTime), now and later, since the node shuts down. With
-// false they may run again.
+// false they may run again. It leaves those alone whose end would commit a part of a script or transaction.
 func (r *Runtime) End(on bool) { r.ending.Store(on) }
+
+// Stuck reports whether a run that End must leave alone is busy, or has lasted for stuckTime.
+func (r *Runtime) Stuck() bool {
+	return slices.ContainsFunc(r.machines(), func(m *machine) bool {
+		w := &m.watched
+		w.Lock()
+		defer w.Unlock()
+		return w.away.Load() && w.mustFinish() && (w.busy || time.Since(w.since) >= stuckTime)
+	})
+}
+
+// Abandon stops all runs off the event loops for good, before the process exits. They keep their shards, so
+// their writes reach no client, log or snapshot. Close must not be called afterwards.
+func (r *Runtime) Abandon() {
+	for _, m := range r.machines() {
+		w := &m.watched
+		w.Lock()
+		if w.away.Load() {
+			m.killLocked(abandoned)
+		}
+		w.Unlock()
+	}
+}
+
+// mustFinish reports whether writes depend on the rest of the run. REQUIRES: w locked.
+func (w *watched) mustFinish() bool { return w.wrote || w.inExec }
 
 // watchRuns looks at all runs now and then, once a turn while one is long, until there have been none for
 // a while.
@@ -108,12 +135,11 @@ func (r *Runtime) overdue(m *machine, turn uint32, age time.Duration) (busy bool
 		return false
 	}
 	after := r.o.BusyAfter()
-	isBusy := after > 0 && age >= after
-	if r.ending.Load() && age >= endingTime && (!w.wrote || isBusy || age >= maxEndingTime) {
+	if r.ending.Load() && age >= endingTime && !w.mustFinish() {
 		m.killLocked(byNode)
 		return false
 	}
-	if isBusy && !w.busy {
+	if after > 0 && age >= after && !w.busy {
 		w.busy, busy = true, true
 		r.busy.Add(1)
 	}
@@ -122,7 +148,7 @@ func (r *Runtime) overdue(m *machine, turn uint32, age time.Duration) (busy bool
 
 // killLocked ends the current run soon. REQUIRES: m.watched locked, and a run.
 func (m *machine) killLocked(why ending) {
-	m.watched.killed = why
+	m.watched.killed = max(m.watched.killed, why)
 	m.state.Kill()
 }
 
@@ -130,6 +156,10 @@ func (m *machine) killLocked(why ending) {
 func (m *machine) stopWatching() {
 	w := &m.watched
 	w.Lock()
+	if w.killed == abandoned {
+		w.Unlock()
+		select {}
+	}
 	defer w.Unlock()
 	w.turn.Add(1)
 	if w.killed != notEnded {
@@ -150,7 +180,7 @@ func (m *machine) leaveLoop() {
 	w := &m.watched
 	w.Lock()
 	defer w.Unlock()
-	w.wrote = m.nested.Wrote
+	w.wrote, w.inExec = m.nested.Wrote, m.nested.InExec()
 	w.shards.Store(uint64(m.ctx.Locked()))
 	if !w.away.Load() {
 		w.since = time.Now()

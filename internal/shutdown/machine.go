@@ -29,7 +29,8 @@ const (
 //	any --SIGINT after another signal--> over
 //
 // A second request joins the shutdown that is under way, whatever its mode (Redis 7.2,
-// server.c, prepareForShutdown and sigShutdownHandler).
+// server.c, prepareForShutdown and sigShutdownHandler). Only the wait for a stuck script can be
+// ended by one (run.mayCrash).
 type machine struct {
 	state     state
 	mode      Mode

@@ -24,6 +24,7 @@ type run struct {
 	s        *Shutdown
 	offset   int64 // replicas must have everything before it
 	looks    int   // checks of the replicas
+	stuck    bool  // the wait for a script has been logged
 	requests []request
 	aborts   []chan bool
 	ctx      context.Context // of leaving
@@ -72,6 +73,9 @@ func (s *Shutdown) Run(ctx, stop context.Context, signals <-chan os.Signal) erro
 		case q := <-s.requests:
 			r.requests = append(r.requests, q)
 			r.start(q.mode)
+		case <-s.draining:
+			s.draining, r.offset = nil, s.o.Node.Offset()
+			r.answerAborts()
 		case done := <-s.aborts:
 			r.aborts = append(r.aborts, done)
 			r.answerAborts()
@@ -92,12 +96,49 @@ func (s *Shutdown) Run(ctx, stop context.Context, signals <-chan os.Signal) erro
 func (r *run) start(mode Mode) {
 	o := &r.s.o
 	if !r.begin(clock.Mono(), mode, o.Limit()) {
+		if !r.s.Drained() && o.Node.ScriptStuck() && r.mayCrash(mode) {
+			r.mode = mode
+		}
 		return
 	}
 	r.s.setBegun(true)
 	o.Logger.Info("shutting down")
-	o.Node.PauseWrites(true)
-	r.offset, r.looks = o.Node.Offset(), 0
+	r.offset, r.looks, r.stuck = o.Node.Offset(), 0, false
+	drained := make(chan struct{})
+	r.s.draining = drained
+	go func() { // Run waits for it, or the process exits
+		defer close(drained)
+		o.Node.PauseWrites(true)
+	}()
+}
+
+// A script that has written can be neither undone nor ended: a save, the append-only file and the replicas
+// would get half of it. While it runs, none of its effects are in the log. So the one way past a script
+// that does not end is to exit as in a crash, without a save or a handover.
+
+// mayCrash reports whether mode lets the node exit past a stuck script.
+func (r *run) mayCrash(mode Mode) bool {
+	o := &r.s.o
+	switch {
+	case mode.Force, o.Shard != nil && o.Node.HasSuccessors() && !mode.Now:
+		return true
+	case mode.Safe && o.Shard != nil && o.Shard.OwnsSlots():
+		return false
+	}
+	return !o.Node.NeedsSave(mode)
+}
+
+// skipsScript reports whether the shutdown goes on although writes have not drained.
+func (r *run) skipsScript() bool {
+	if !r.s.o.Node.ScriptStuck() {
+		return false
+	}
+	may := r.mayCrash(r.mode)
+	if !may && !r.stuck {
+		r.stuck = true
+		r.s.o.Logger.Warn("waiting for a script that has written; SHUTDOWN NOSAVE exits without its writes and without a save")
+	}
+	return may
 }
 
 // resume lets clients write again and answers every Ask with the reason.
@@ -111,10 +152,10 @@ func (r *run) resume(why error) {
 	r.requests = nil
 }
 
-// answerAborts gives up a shutdown that waits, and answers every Abort. While the node is
-// leaving they go on waiting.
+// answerAborts gives up a shutdown that waits, and answers every Abort. While writes drain or the
+// node is leaving they go on waiting.
 func (r *run) answerAborts() {
-	if r.state >= leaving {
+	if r.state >= leaving || len(r.aborts) == 0 || !r.s.Drained() {
 		return
 	}
 	aborted := r.abort()
@@ -130,7 +171,7 @@ func (r *run) answerAborts() {
 
 // look checks how far the replicas are, and makes the node leave if the wait is over.
 func (r *run) look() {
-	if r.state != waiting {
+	if r.state != waiting || !r.s.Drained() && !r.skipsScript() {
 		return
 	}
 	s, node, log := r.s, r.s.o.Node, r.s.o.Logger
@@ -139,6 +180,10 @@ func (r *run) look() {
 		s.until.Store(0)
 		for _, l := range lagging {
 			log.Warn("replica does not have all data", zap.String("addr", l.Addr), zap.Int64("lag_bytes", l.LagBytes))
+		}
+		if !s.Drained() {
+			r.left(nil)
+			return
 		}
 		mode := r.mode
 		go func() { r.done <- s.leave(r.ctx, mode) }() // Run waits for it

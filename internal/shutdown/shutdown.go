@@ -15,8 +15,12 @@ import (
 
 // Node is what a shutdown does to its node.
 type Node interface {
-	// PauseWrites pauses the writes of all clients, or resumes them.
+	// PauseWrites pauses the writes of all clients, or resumes them. To pause, it waits for those that run.
 	PauseWrites(on bool)
+	// ScriptStuck reports whether PauseWrites waits for a script that has written and may never end.
+	ScriptStuck() bool
+	// NeedsSave reports whether an exit without Save would lose data that mode asks to keep.
+	NeedsSave(mode Mode) bool
 	// Offset returns the end of the effect log.
 	Offset() int64
 	// Lagging returns the replicas that have to acknowledge more before a shutdown at offset
@@ -82,6 +86,8 @@ type Shutdown struct {
 	aborts   chan chan bool
 	until    atomic.Int64  // clock.Mono at which the wait for replicas ends, 0: there is none
 	ended    chan struct{} // closed when nothing is served any more
+	// draining is closed when PauseWrites has returned; nil if no call is under way. It belongs to Run.
+	draining chan struct{}
 
 	mu struct {
 		sync.Mutex
@@ -170,6 +176,10 @@ func (s *Shutdown) WaitsMillis() (millis int64, waits bool) {
 	until := s.until.Load()
 	return max(0, until-clock.Mono()) / int64(time.Millisecond), until != 0
 }
+
+// Drained reports whether no write was running any more when Run returned. If one was, the data cannot be
+// read or freed, and the process must exit as in a crash.
+func (s *Shutdown) Drained() bool { return s.draining == nil }
 
 // End is called when nothing is served any more: every Ask returns.
 func (s *Shutdown) End() { close(s.ended) }
