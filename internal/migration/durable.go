@@ -32,21 +32,36 @@ var (
 // settlePoll is how often Settle looks at the attempts.
 const settlePoll = 5 * time.Millisecond
 
-// checkReplicas returns an error that names the missing replicas, unless as many as the job needs
-// have acknowledged offset.
-func (m *Mover) checkReplicas(v *topology.View, job string, offset int64) error {
+// Readiness is what the primary of a target knows of its shard at one step of an attempt.
+type Readiness struct {
+	// Having are the replicas that have acknowledged all that is staged.
+	Having []topology.NodeID
+	// Resynced: a full sync during the attempt has left the stage out.
+	Resynced bool
+	// Paused: the node is shutting down, and its last save may have begun.
+	Paused bool
+}
+
+// Check returns why the attempt of job may not go on, or nil. It decides the admission of an attempt, the
+// end of its snapshot and the proposal of CommitMove, each after the wait for the files. Pure.
+func (r Readiness) Check(v *topology.View, job string) error {
 	mv := v.Move(job)
-	if mv == nil {
+	switch {
+	case mv == nil:
 		return topology.ErrUnknownMove
+	case r.Paused:
+		return errPaused
+	case r.Resynced:
+		return errSynced
 	}
 	need := v.ReplicasNeeded(mv)
 	if need == 0 {
 		return nil
 	}
-	replicas, having := v.ShardByID(mv.Target).Replicas, m.o.Replicas.Having(offset)
+	replicas := v.ShardByID(mv.Target).Replicas
 	var missing []string
 	for _, id := range replicas {
-		if !slices.Contains(having, id) {
+		if !slices.Contains(r.Having, id) {
 			addr := v.Node(id).Addr
 			missing = append(missing, fmt.Sprintf("%s:%d", addr.Host, addr.Port))
 		}
@@ -71,16 +86,23 @@ func (m *Mover) checkNoOwnKeys(v *topology.View, mv *topology.Move, left *slots.
 	return nil
 }
 
-// awaitReplicas waits until the linked replicas have the log up to offset, and checks that
-// they are enough.
-func (t *target) awaitReplicas(ctx context.Context, offset int64) error {
-	if err := t.m.o.Replicas.Confirm(ctx, offset); err != nil {
+// awaitReplicas waits until the linked replicas have the log up to offset, and checks the Readiness.
+// With commit, Settle waits for this attempt from a successful check on.
+func (t *target) awaitReplicas(ctx context.Context, offset int64, commit bool) error {
+	m := t.m
+	if err := m.o.Replicas.Confirm(ctx, offset); err != nil {
 		return err
 	}
-	if t.m.o.Replicas.SyncsWithoutStages() != t.fullSyncs {
-		return errSynced
+	r := Readiness{Having: m.o.Replicas.Having(offset), Resynced: m.o.Replicas.SyncsWithoutStages() != t.fullSyncs}
+	v := m.o.Topology.View()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	r.Paused = m.mu.paused
+	if err := r.Check(v, t.tag.Job); err != nil {
+		return err
 	}
-	return t.m.checkReplicas(t.m.o.Topology.View(), t.tag.Job, offset)
+	t.committing = t.committing || commit
+	return nil
 }
 
 // persist tells the source when the files and the replicas have its snapshot.
@@ -95,7 +117,7 @@ func (t *target) persist() error {
 	}
 	ctx, cancel := context.WithTimeout(t.ctx, 2*t.m.o.NodeTimeout())
 	defer cancel()
-	if err := t.awaitReplicas(ctx, t.m.o.Log.Offset()); err != nil {
+	if err := t.awaitReplicas(ctx, t.m.o.Log.Offset(), false); err != nil {
 		return err
 	}
 	return t.peer.send(framePersisted, nil)
@@ -108,10 +130,7 @@ func (t *target) confirm() error {
 	offset := t.m.o.Log.Offset()
 	err := t.m.o.Files.Confirm(ctx, offset)
 	if err == nil {
-		err = t.awaitReplicas(ctx, offset)
-	}
-	if err == nil {
-		err = t.beginCommit()
+		err = t.awaitReplicas(ctx, offset, true)
 	}
 	if err != nil {
 		t.progress.fail(err)
@@ -119,17 +138,6 @@ func (t *target) confirm() error {
 		return nil
 	}
 	t.post(TargetConfirmed)
-	return nil
-}
-
-// beginCommit makes Settle wait for this attempt, unless the mover is paused.
-func (t *target) beginCommit() error {
-	t.m.mu.Lock()
-	defer t.m.mu.Unlock()
-	if t.m.mu.paused {
-		return errPaused
-	}
-	t.committing = true
 	return nil
 }
 

@@ -68,6 +68,12 @@ type Facts struct {
 	IsPrimary bool
 }
 
+// Won reports whether the attempt tag was committed. Of a job that the log has forgotten, a stage is left
+// only by the last attempt.
+func (f Facts) Won(tag Tag) bool {
+	return f.Outcome == JobCommitted && (f.Tag == tag || f.Tag == Tag{})
+}
+
 // moveInfo is the constant part of a job.
 type moveInfo struct {
 	job            string
@@ -90,6 +96,11 @@ func (i *moveInfo) factsIn(v *topology.View) Facts {
 		}
 		return Facts{Outcome: JobAborted}
 	}
+	return FactsOf(mv)
+}
+
+// FactsOf returns the facts of a job that the log still knows. The caller sets IsPrimary.
+func FactsOf(mv *topology.Move) Facts {
 	f := Facts{Tag: Tag{mv.Job, mv.Attempt, mv.SourceTerm, mv.TargetTerm}}
 	switch mv.State {
 	case topology.MoveCommitted:

@@ -100,8 +100,7 @@ func (m *Mover) PrepareImport(ctx context.Context, slot slots.Slot) error {
 // won reports whether the attempt of st was committed.
 func (st *stage) won(v *topology.View, shard *topology.Shard) bool {
 	info := moveInfo{job: st.tag.Job, target: shard.ID, slots: st.slots}
-	f := info.factsIn(v)
-	return f.Outcome == JobCommitted && (f.Tag == st.tag || f.Tag == (Tag{}))
+	return info.factsIn(v).Won(st.tag)
 }
 
 // lost reports whether v shows that the attempt of st cannot win any more. v may be older

@@ -137,7 +137,7 @@ func (m *Mover) admit(ctx context.Context, l *peerConn, b *begin, peer topology.
 	if err := m.checkNoOwnKeys(v, mv, &left); err != nil {
 		return nil, m.failJob(b.tag(), err)
 	}
-	if err := m.checkReplicas(v, b.Job, 0); err != nil {
+	if err := (Readiness{Having: m.o.Replicas.Having(0)}).Check(v, b.Job); err != nil {
 		return nil, err
 	}
 	t := &target{
