@@ -27,10 +27,8 @@ const watermarkBytes = 160
 // a copy that has every write from one that has not.
 //
 // The data path pays nothing for it. The node samples its position and its count of writes ten times a
-// second, and at each snapshot point. If the count has changed between two samples, a write lies after
-// the position of the first one. So a Watermark may be early, but is never later than the last write: it
-// raises no false alarm. The first write after a snapshot point causes a sample at once, because it is
-// the one that makes the file outdated.
+// second, and at each snapshot point. The first write after a snapshot point causes a sample at once,
+// because it is the one that makes the file outdated.
 //
 // The file is not synced. After a power failure it may be older than it was, like any Watermark.
 type watermarks struct {
@@ -41,14 +39,10 @@ type watermarks struct {
 
 	mu struct {
 		sync.Mutex
-		begun     bool              // the data are loaded
-		writes    int64             // Keyspace.Writes at the last sample that moved last
-		at        failover.Position // of the last sample
-		last      failover.Position // a copy before it lacks a write
-		term      uint64            // the last term in which this run was the primary; 0: none
-		acked     failover.Position // last, as far as this node may have acknowledged it
-		confirmed failover.Position // acked, as far as the in-sync copies have it
-		forFile   failover.Watermark
+		begun   bool   // the data are loaded
+		term    uint64 // the last term in which this run was the primary; 0: none
+		sampler failover.Sampler
+		forFile failover.Watermark
 	}
 }
 
@@ -60,7 +54,6 @@ func (w *watermarks) open(c *Cluster) {
 	switch mark, err := readWatermark(c.o.Disk, w.path()); {
 	case err == nil:
 		w.stated.Store(mark)
-		w.mu.last = mark.Position
 	case !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR): // without its folder the node does not start
 		c.log.Warn("watermark not read", zap.String("file", w.path()), zap.Error(err))
 	}
@@ -91,18 +84,15 @@ func (w *watermarks) current() *failover.Watermark { return w.stated.Load() }
 func (w *watermarks) begin() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.mu.begun, w.mu.at, w.mu.writes = true, w.position(), w.c.o.Keyspace.Writes()
+	w.mu.begun, w.mu.sampler = true, failover.NewSampler(w.position(), w.c.o.Keyspace.Writes(), w.stated.Load())
 }
 
-// takeOver begins the Watermarks of a term in which this run is the primary. The shard has the data of
-// this copy from now on. If they are older than what the node once had, that loss has been reported.
+// takeOver begins the Watermarks of a term in which this run is the primary. before is the position of its data.
 func (w *watermarks) takeOver(term uint64, before failover.Position) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.mu.last.Compare(before) > 0 {
-		w.mu.last = failover.Position{}
-	}
-	w.mu.term, w.mu.acked, w.mu.confirmed = term, failover.Position{}, failover.Position{}
+	w.mu.term = term
+	w.mu.sampler.TakeOver(before)
 	w.sampleLocked()
 	w.c.o.Keyspace.SignalNextWrite(w.wakes)
 }
@@ -132,23 +122,16 @@ func (w *watermarks) sampleLocked() {
 	// A write is counted before its effects are appended. The position is read first, so a write that is
 	// not counted yet ends after it.
 	now := w.position()
-	if writes := c.o.Keyspace.Writes(); writes != m.writes {
-		if !c.data.Replication.IsReplica() {
-			now.Offset = max(now.Offset, c.o.Effects.CountUnlogged())
-		}
-		if now.Compare(m.at) > 0 {
-			m.writes, m.last = writes, failover.Position{Term: m.at.Term, Offset: m.at.Offset + 1}
-		}
+	writes := c.o.Keyspace.Writes()
+	if m.sampler.Written(writes) && !c.data.Replication.IsReplica() {
+		now.Offset = max(now.Offset, c.o.Effects.CountUnlogged())
 	}
-	m.at = now
+	m.sampler.Sample(now, writes)
 	if m.term == 0 || c.primaryTerm.Load() != m.term {
 		return
 	}
-	// With appendfsync always a write is not acknowledged before it is on disk, so a file without it lacks nothing.
-	if synced, on := c.o.Rewrites.File().Synced(); !on || synced >= m.last.Offset || c.o.Config.AppendFsync.Get() != "always" {
-		m.acked = m.last
-	}
-	mark := failover.Watermark{Term: m.term, Position: m.acked, NoKeys: c.o.Keyspace.Keys() == 0}
+	acked, confirmed := m.sampler.Positions(w.acknowledged, c.sync.confirmedUpTo)
+	mark := failover.Watermark{Term: m.term, Position: acked, NoKeys: c.o.Keyspace.Keys() == 0}
 	if mark != m.forFile {
 		m.forFile = mark
 		select {
@@ -156,13 +139,17 @@ func (w *watermarks) sampleLocked() {
 		default:
 		}
 	}
-	if c.sync.confirmedUpTo(m.acked.Offset) {
-		m.confirmed = m.acked
-	}
-	if mark.Position = m.confirmed; w.stated.Load() == nil || *w.stated.Load() != mark {
+	if mark.Position = confirmed; w.stated.Load() == nil || *w.stated.Load() != mark {
 		stated := mark
 		w.stated.Store(&stated)
 	}
+}
+
+// acknowledged reports whether a write that ends at offset may have been acknowledged. With appendfsync
+// always that needs the disk, so a file without the write lacks nothing.
+func (w *watermarks) acknowledged(offset int64) bool {
+	synced, on := w.c.o.Rewrites.File().Synced()
+	return !on || synced >= offset || w.c.o.Config.AppendFsync.Get() != "always"
 }
 
 // run writes the file whenever the Watermark has changed, until ctx ends.
