@@ -60,7 +60,7 @@ func (r *Report) warnf(node, format string, args ...any) {
 	r.Findings = append(r.Findings, Finding{"warning", node, fmt.Sprintf(format, args...)})
 }
 
-// Check is Inspect, and reports recent losses of data.
+// Check is Inspect, and reports recent losses of data and shards whose function libraries differ.
 func Check(ctx context.Context, c *Conns, seed string) (*Report, error) {
 	r, err := Inspect(ctx, c, seed)
 	if err != nil {
@@ -74,6 +74,7 @@ func Check(ctx context.Context, c *Conns, seed string) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
+	r.reportLibraries(ctx, c, st)
 	r.reportLosses(time.Now(), st, info)
 	return r, nil
 }

@@ -11,18 +11,6 @@ import (
 // emptyDump is the length of the reply of FUNCTION DUMP without libraries.
 const emptyDump = 10
 
-// copyFunctions gives the function libraries of one node to another one.
-func (c *Conns) copyFunctions(ctx context.Context, from, to string) error {
-	dump, err := c.Text(ctx, from, "FUNCTION", "DUMP")
-	if withoutFunctions(err) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	return c.loadFunctions(ctx, to, dump)
-}
-
 // loadFunctions loads a payload of FUNCTION DUMP into the node at addr. Its other libraries stay.
 func (c *Conns) loadFunctions(ctx context.Context, addr, dump string) error {
 	if len(dump) <= emptyDump {

@@ -86,6 +86,9 @@ func PlanRemoveNode(ctx context.Context, c *Conns, seed, name string) (*Plan, er
 		if err := p.drain(st, node); err != nil {
 			return nil, err
 		}
+		if err := p.planLibraries(ctx, c, st); err != nil {
+			return nil, err
+		}
 	}
 	if node.IsPrimary() {
 		steps, err := moveReplicas(st, node)

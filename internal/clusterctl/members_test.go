@@ -13,7 +13,6 @@ import (
 func TestAddNode(t *testing.T) {
 	w, c := fakecluster.Formed(t, 2, 0), dial(t)
 	seed, fresh := w.Node(0).Addr, w.Add()
-	w.Node(0).SetFunctions("a payload with libraries")
 	p := must[*Plan](t)(PlanAddNode(context.Background(), c, seed, fresh.Addr, ""))
 	wantSteps(t, w, p, "n2 joins the cluster of n0")
 	p = must[*Plan](t)(PlanAddNode(context.Background(), c, seed, fresh.Addr, w.Node(1).ID[:4]))
@@ -24,9 +23,6 @@ func TestAddNode(t *testing.T) {
 	apply(t, c, p)
 	if got := w.Changes(); !slices.Equal(got, []string{"2 CLUSTER MEET", "2 CLUSTER REPLICATE"}) {
 		t.Errorf("changes %q", got)
-	}
-	if got := fresh.Functions(); got != w.Node(0).Functions() {
-		t.Errorf("the new node has the functions %q", got)
 	}
 	wantSteps(t, w, must[*Plan](t)(PlanAddNode(context.Background(), c, seed, fresh.Addr, w.Node(1).Addr)))
 	wantSteps(t, w, must[*Plan](t)(PlanAddNode(context.Background(), c, seed, fresh.Addr, "")))

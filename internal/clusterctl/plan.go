@@ -27,6 +27,8 @@ type Step struct {
 	// Voters are the addresses of the nodes to pin, and VoterIDs their ids.
 	Voters   []string `json:"voters,omitempty"`
 	VoterIDs []string `json:"voter_ids,omitempty"`
+	// Libraries are the names of the function libraries to copy.
+	Libraries []string `json:"libraries,omitempty"`
 	// Generation is that of the cluster when the plan was made.
 	Generation int64 `json:"generation,omitempty"`
 	Version    int64 `json:"protocol_version,omitempty"`
@@ -40,26 +42,27 @@ type Action string
 
 // The actions of steps.
 const (
-	Meet         Action = "meet"          // Node joins the cluster of Target
-	AssignSlots  Action = "assign-slots"  // Node takes Slots that have no owner
-	TakeLost     Action = "take-lost"     // Node takes Slots of the dead node Target, without their keys
-	Replicate    Action = "replicate"     // Node becomes a replica of Target
-	TakeOver     Action = "take-over"     // Node, a replica of Target, becomes the primary
-	MoveSlots    Action = "move-slots"    // Node gives Slots to Target, with their keys
-	Reset        Action = "reset"         // Node leaves its cluster and deletes its data
-	ForceQuorum  Action = "force-quorum"  // Node becomes the only voter of the cluster
-	RaiseVersion Action = "raise-version" // Node raises the protocol version of the cluster to Version
-	Forget       Action = "forget"        // Node removes Target from the cluster
-	Configure    Action = "configure"     // Node changes Settings of the whole cluster
-	PinVoters    Action = "pin-voters"    // Node makes Voters the pinned voters of the cluster
-	SetUser      Action = "set-user"      // Node applies Rules to User on all nodes
-	DeleteUser   Action = "delete-user"   // Node deletes User on all nodes
-	Verify       Action = "verify"        // wait until all members agree and accept commands
-	Save         Action = "save"          // write the data of Node's shard (Slots) to the file Target
-	Load         Action = "load"          // load the file Node into the cluster of Target
-	Flush        Action = "flush"         // Node deletes all its keys
-	Copy         Action = "copy"          // copy the keys of the server Node to the cluster of Target, and follow its writes
-	CutOver      Action = "cut-over"      // pause the writers of Node, copy the rest, and compare both sides
+	Meet          Action = "meet"           // Node joins the cluster of Target
+	AssignSlots   Action = "assign-slots"   // Node takes Slots that have no owner
+	TakeLost      Action = "take-lost"      // Node takes Slots of the dead node Target, without their keys
+	Replicate     Action = "replicate"      // Node becomes a replica of Target
+	TakeOver      Action = "take-over"      // Node, a replica of Target, becomes the primary
+	MoveSlots     Action = "move-slots"     // Node gives Slots to Target, with their keys
+	CopyLibraries Action = "copy-libraries" // Target gets Libraries of Node
+	Reset         Action = "reset"          // Node leaves its cluster and deletes its data
+	ForceQuorum   Action = "force-quorum"   // Node becomes the only voter of the cluster
+	RaiseVersion  Action = "raise-version"  // Node raises the protocol version of the cluster to Version
+	Forget        Action = "forget"         // Node removes Target from the cluster
+	Configure     Action = "configure"      // Node changes Settings of the whole cluster
+	PinVoters     Action = "pin-voters"     // Node makes Voters the pinned voters of the cluster
+	SetUser       Action = "set-user"       // Node applies Rules to User on all nodes
+	DeleteUser    Action = "delete-user"    // Node deletes User on all nodes
+	Verify        Action = "verify"         // wait until all members agree and accept commands
+	Save          Action = "save"           // write the data of Node's shard (Slots) to the file Target
+	Load          Action = "load"           // load the file Node into the cluster of Target
+	Flush         Action = "flush"          // Node deletes all its keys
+	Copy          Action = "copy"           // copy the keys of the server Node to the cluster of Target, and follow its writes
+	CutOver       Action = "cut-over"       // pause the writers of Node, copy the rest, and compare both sides
 )
 
 // String describes the step in one line.
@@ -94,6 +97,8 @@ func (s Step) predicate() string {
 		return fmt.Sprintf("takes over from %s", s.Target)
 	case MoveSlots:
 		return fmt.Sprintf("gives %s to %s (%s)", Count(s.Count, "slot"), s.Target, abbreviate(s.Slots))
+	case CopyLibraries:
+		return fmt.Sprintf("copies function libraries to %s (%s)", s.Target, strings.Join(s.Libraries, ", "))
 	case Reset:
 		return "leaves the cluster and is reset"
 	case ForceQuorum:

@@ -74,6 +74,9 @@ func PlanRebalance(ctx context.Context, c *Conns, seed string, o RebalanceOption
 	}
 	p.Steps = append(running, moveSteps(st, moves)...)
 	p.noteCopies(st)
+	if err := p.planLibraries(ctx, c, st); err != nil {
+		return nil, err
+	}
 	return p, nil
 }
 

@@ -56,6 +56,9 @@ func PlanReshard(ctx context.Context, c *Conns, seed string, o ReshardOptions) (
 	}
 	p.Steps = append(running, moveSteps(st, moves)...)
 	p.noteCopies(st)
+	if err := p.planLibraries(ctx, c, st); err != nil {
+		return nil, err
+	}
 	return p, nil
 }
 

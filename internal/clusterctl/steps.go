@@ -19,6 +19,8 @@ func (s Step) apply(ctx context.Context, c *Conns) error {
 		return s.meet(ctx, c)
 	case Replicate:
 		return s.replicate(ctx, c)
+	case CopyLibraries:
+		return s.copyLibraries(ctx, c)
 	case TakeOver:
 		return s.takeOver(ctx, c)
 	case ForceQuorum:
@@ -57,6 +59,8 @@ func (s Step) Commands() []string {
 		return []string{"CLUSTER FAILOVER"}
 	case MoveSlots:
 		return []string{"CLUSTER MIGRATESLOTS"}
+	case CopyLibraries:
+		return []string{"FUNCTION RESTORE"}
 	case Forget:
 		return []string{"CLUSTER FORGET"}
 	case Reset:
@@ -145,7 +149,7 @@ func (s Step) meet(ctx context.Context, c *Conns) error {
 	member := target.Node(target.Self)
 	at := member.announced(s.Target)
 	if target.Node(own.Self) == nil {
-		if err := c.copyFunctions(ctx, s.Target, s.Node); err != nil {
+		if err := c.seedLibraries(ctx, target, s.Target, s.Node); err != nil {
 			return err
 		}
 		host, port, err := splitAddr(at)

@@ -334,3 +334,16 @@ func TestMoveIntoFullCache(t *testing.T) {
 		t.Errorf("%s keys evicted: %v", evicted, err)
 	}
 }
+
+func TestMoveCopiesFunctionLibraries(t *testing.T) {
+	m := newMoving(t)
+	m.source.must("FUNCTION", "LOAD", "#!lua name=cart\nredis.register_function('size', function() return 7 end)")
+	// The exit code of doctor depends on the machine.
+	if out, _ := tryRun(filepath.Join(bin, "clusterctl"), "-a", m.source.Addr, "doctor", "--output", "json"); !strings.Contains(out, "lacks the function library cart") {
+		t.Errorf("doctor: %s", out)
+	}
+	clusterctl(t, m.source, "reshard", "--from", m.source.Addr, "--to", m.target.Addr, "--slots", strconv.Itoa(movingSlot+1), "--yes")
+	if got := m.target.must("FCALL", "size", 1, "b"); got != "7" {
+		t.Errorf("FCALL on a moved slot: %s", got)
+	}
+}

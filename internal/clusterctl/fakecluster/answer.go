@@ -47,11 +47,7 @@ func (n *Node) answer(conn redcon.Conn, name string, args []string) (reply []byt
 	case "HGETALL":
 		return redcon.AppendArray(nil, 0), nil
 	case "FUNCTION":
-		if args[0] == "RESTORE" {
-			n.functions = args[1]
-			return ok(), nil
-		}
-		return redcon.AppendBulkString(nil, n.functions), nil
+		return n.functionLocked(args), nil
 	case "CONFIG":
 		return appendTexts(nil, args[1], n.scopeLocked()), nil
 	case "ACL LIST":

@@ -37,8 +37,8 @@ type Node struct {
 	open         string // half-open slots, shown only by its own CLUSTER NODES
 	strayKeySlot string // slot of a key that it has without owning the slot; "": none
 
-	functions string // a payload of FUNCTION DUMP
-	announced string // its address for the other nodes; "": Addr
+	libraries map[string]string // source texts, by name
+	announced string            // its address for the other nodes; "": Addr
 }
 
 func (n *Node) listen(t testing.TB) {
@@ -93,15 +93,6 @@ func (n *Node) Leave() { n.set(n.leaveLocked) }
 
 // SetKeys sets the number of keys of the node.
 func (n *Node) SetKeys(keys int) { n.set(func() { n.keys = keys }) }
-
-// SetFunctions sets the reply of FUNCTION DUMP.
-func (n *Node) SetFunctions(dump string) { n.set(func() { n.functions = dump }) }
-
-// Functions returns the reply of FUNCTION DUMP.
-func (n *Node) Functions() (dump string) {
-	n.set(func() { dump = n.functions })
-	return dump
-}
 
 // SetOpen sets the half-open slots of the node, as in CLUSTER NODES.
 func (n *Node) SetOpen(slots string) { n.set(func() { n.open = slots }) }

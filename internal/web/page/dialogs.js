@@ -113,6 +113,7 @@ export async function plan(wanted) {
 const slots = (s) => `${short(s.slots)} ${s.slots === 1 ? 'slot' : 'slots'}`;
 const sentences = {
   'move-slots': (s) => `${s.node} gives ${slots(s)} to ${s.target}`,
+  'copy-libraries': (s) => `${s.node} copies function libraries to ${s.target} (${s.libraries.join(', ')})`,
   'take-over': (s) => `${s.node} takes over from ${s.target}`,
   meet: (s) => `${s.node} joins the cluster of ${s.target}`,
   replicate: (s) => `${s.node} becomes a replica of ${s.target}`,
