@@ -270,3 +270,17 @@ func TestInterruptedRebalanceIsFollowed(t *testing.T) {
 	_, err := PlanRebalance(context.Background(), c, w.Node(0).Addr, o)
 	wantErr(t, err, nil, "moving already")
 }
+
+func TestPlanNotesFewerReplicas(t *testing.T) {
+	w, c := fakecluster.Formed(t, 2, 1), dial(t)
+	o := ReshardOptions{To: w.Node(1).Addr, Slots: 1}
+	if p := reshard(t, c, w, o); len(p.Notes) != 0 {
+		t.Errorf("notes for equal shards: %q", p.Notes)
+	}
+	w.Node(3).Leave()
+	p := reshard(t, c, w, o)
+	want := "FEWER COPIES: " + o.To + " has 0 replicas, and the keys that it gets have 1 now"
+	if len(p.Notes) != 1 || !strings.HasPrefix(p.Notes[0], want) {
+		t.Errorf("notes %q, want %q", p.Notes, want)
+	}
+}
