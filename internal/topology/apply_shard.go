@@ -36,6 +36,7 @@ func (e Promote) apply(b *builder) error {
 	}
 	event := Event{
 		Kind: EventResumed, Node: b.named(n.ID), Shard: s.ID, Cause: e.Cause, Mode: e.Mode, Lost: e.Lost,
+		InSync: b.AtLeast(Version2) && b.Config.InSyncOnly() && !chosenOfAll && b.MayLead(s, n) && !e.Behind && !e.Empty,
 	}
 	if s.Primary != n.ID {
 		event.Kind, event.Peer = EventFailover, b.named(s.Primary)

@@ -57,6 +57,8 @@ type Event struct {
 	Mode  PromoteMode `json:"mode,omitempty"`
 	// Lost is how many bytes of effects a failover may have lost; -1: unknown.
 	Lost int64 `json:"lost,omitempty"`
+	// InSync: the new primary has every confirmed synchronous write, so Lost counts only others. Version2.
+	InSync bool `json:"inSync,omitempty"`
 	// Phases of a failover come later than the event: the last one is when the new primary
 	// serves. nil: not yet, or the leader died before.
 	Phases *Phases `json:"phases,omitempty"`
@@ -337,6 +339,11 @@ func (e *Event) failoverText() string {
 	}
 	switch {
 	case e.Kind == EventResumed:
+	case e.Lost != 0 && e.InSync:
+		b.WriteString("; no synchronous write lost")
+		if e.Lost > 0 {
+			fmt.Fprintf(&b, ", up to %d bytes of unconfirmed or asynchronous ones", e.Lost)
+		}
 	case e.Lost > 0:
 		fmt.Fprintf(&b, "; up to %d bytes of writes lost", e.Lost)
 	case e.Lost < 0:

@@ -5,6 +5,33 @@ import (
 	"testing"
 )
 
+// The event of a failover to an in-sync copy raises no false alarm, and gives no false comfort.
+func TestEventOfSynchronousFailover(t *testing.T) {
+	for _, c := range []struct {
+		inSync bool
+		entry  Promote
+		want   string
+	}{
+		{true, Promote{Mode: PromoteAuto, Lost: 12}, "; no synchronous write lost, up to 12 bytes of unconfirmed or asynchronous ones"},
+		{true, Promote{Mode: PromoteForce, Lost: -1}, "; no synchronous write lost"},
+		{true, Promote{Mode: PromoteAuto, Lost: 12, Behind: true}, "; up to 12 bytes of writes lost"},
+		{true, Promote{Mode: PromoteAuto, Lost: 12, SetVoid: true}, "; up to 12 bytes of writes lost"},
+		{false, Promote{Mode: PromoteTakeover, Lost: -1}, "; writes may be lost"},
+	} {
+		s := pair(t)
+		s.ok(RaiseVersion{Version: Version2, Runs: currentRuns(s.v)})
+		s.ok(SetClusterConfig{SyncWrites: SyncAlways})
+		p := c.entry
+		p.Shard, p.Term, p.Candidate, p.Run = testShard(0), s.shard(0).Term, testNode(2), testRun(2)
+		if c.inSync {
+			s.ok(GrowInSync{Shard: p.Shard, Term: p.Term, Member: Member{p.Candidate, p.Run}})
+		}
+		if got := s.ok(p).LastFailover().String(); !strings.HasSuffix(got, c.want) {
+			t.Errorf("%+v: %q, want the end %q", c.entry, got, c.want)
+		}
+	}
+}
+
 // TestEvents checks what people read of a cluster's life.
 func TestEvents(t *testing.T) {
 	s := pair(t)

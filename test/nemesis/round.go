@@ -323,7 +323,8 @@ func (in *incidents) addEvents(events []event, began time.Time) {
 		case "failover", "resumed":
 			from := cmp.Or(e.peer, e.node)
 			in.promotions = append(in.promotions, promotion{
-				from: from.index, to: e.node.index, seen: e.seen.Sub(began), afterRestart: restarted[from], admitsLoss: e.lostBytes != 0,
+				from: from.index, to: e.node.index, seen: e.seen.Sub(began), afterRestart: restarted[from],
+				admitsLoss: e.lostBytes != 0 && !strings.Contains(e.text, "no synchronous write lost"),
 				handedOver: e.mode == "graceful" || e.cause == "released" && e.lostBytes == 0 && !restarted[from],
 			})
 			restarted[e.node] = false
