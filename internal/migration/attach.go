@@ -2,6 +2,7 @@ package migration
 
 import (
 	"fmt"
+	"strconv"
 
 	"github.com/redwingdb/redwing/internal/effects"
 	"github.com/redwingdb/redwing/internal/engine"
@@ -75,13 +76,18 @@ func (m *Mover) dropMovedSlots(set *slots.Set) {
 	byShard(m.o.Keyspace, set, func(mask engine.ShardMask, part *slots.Set) {
 		m.o.Keyspace.Lock(mask)
 		defer m.o.Keyspace.Unlock(mask)
-		left := m.leftSlots(m.o.Topology.View())
+		v := m.o.Topology.View()
+		left := m.leftSlots(v)
 		if part.Intersect(&left); part.Empty() {
 			return
 		}
 		m.o.Staging.leave(part)
 		block.Reset()
-		block.Add(firstSlot(part), 0, cmdLeave, []byte(part.String()))
+		if v.AtLeast(topology.Version2) {
+			block.Add(firstSlot(part), 0, cmdLeave, strconv.AppendUint(nil, v.Index, 10), []byte(part.String()))
+		} else {
+			block.Add(firstSlot(part), 0, cmdLeave, []byte(part.String()))
+		}
 		m.o.Log.Append(&block)
 	})
 	m.o.OnSlotsLeft(set)

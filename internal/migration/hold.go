@@ -55,7 +55,7 @@ type holdOf uint8
 
 const (
 	ownedSlots holdOf = iota
-	// stagedSlots are not owned yet. Commands that touch all slots need not wait for them.
+	// stagedSlots are not owned yet, or no longer. Commands that touch all slots need not wait for them.
 	stagedSlots
 	// undecidedSlots may change their owner at any moment, or have just done so. Neither the old
 	// nor the new owner redirects clients before it is known who serves the slots: the other node

@@ -437,6 +437,31 @@ func TestSourceDiesBetweenCommitAndLeave(t *testing.T) {
 	m.verify(t, c.log.newest.Load(), map[topology.ShardID][]*testNode{shardA: {a2}, shardB: {b1, b2}})
 }
 
+// The stream of the source drops the slots at a replica whose View lags. Until that View shows the move,
+// reads must wait: they would find no keys.
+func TestStreamOvertakesTheView(t *testing.T) {
+	c, a1, a2, b1, _ := newCluster(t)
+	c.raiseVersion()
+	stuck := make(chan struct{})
+	deliver := sync.OnceFunc(func() { close(stuck) })
+	defer deliver()
+	a2.tlog.gate = func(v *topology.View) {
+		if len(v.Moves) > 0 {
+			<-stuck
+		}
+	}
+	load(t, a1, 300)
+	eventually(t, "the replica has the keys", func() bool { return a1.acks.Load() == a1.elog.Offset() })
+	all := slots.All()
+	if _, err := b1.mover.Begin(context.Background(), shardA, shardB, all, topology.Waivers{}); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "the replica has dropped the keys", func() bool { return a2.ks.Keys() == 0 })
+	eventually(t, "the replica holds the slots", func() bool { return a2.holds.Held(0) == slots.HoldAll })
+	deliver()
+	eventually(t, "the hold has ended", func() bool { return a2.holds.table.Load() == nil })
+}
+
 // A replica that is fully synced during the attempt lacks the staged data. The attempt
 // ends, and the next one sends everything again.
 func TestFullSyncDuringTheAttempt(t *testing.T) {

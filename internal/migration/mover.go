@@ -113,7 +113,7 @@ func (m *Mover) Run(ctx context.Context) error {
 		}
 		select {
 		case <-m.wake:
-		case <-m.o.Staging.began:
+		case <-m.o.Staging.changed:
 		case <-again:
 		case <-ctx.Done():
 			return nil

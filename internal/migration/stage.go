@@ -28,8 +28,9 @@ type Staging struct {
 	// lastName counts the stages that this process has named as a primary. No other run has
 	// the same term as primary, so term and count make a unique name.
 	lastName atomic.Uint64
-	began    chan struct{} // capacity 1: there is a new stage
+	changed  chan struct{} // capacity 1: there is a new stage, or slots have departed
 	saveSoon func()
+	departed departed
 
 	mu struct {
 		sync.Mutex
@@ -48,7 +49,7 @@ type stage struct {
 // NewStaging returns the staging area of ks, in which nothing is staged yet. saveSoon is called, with
 // shards locked, when the RDB file is outdated because slots have come or gone. It must not block.
 func NewStaging(ks *engine.Keyspace, holds *Holds, saveSoon func()) *Staging {
-	s := &Staging{ks: ks, holds: holds, saveSoon: saveSoon, began: make(chan struct{}, 1)}
+	s := &Staging{ks: ks, holds: holds, saveSoon: saveSoon, changed: make(chan struct{}, 1), departed: departed{holds: holds}}
 	s.mu.stages = map[string]*stage{}
 	return s
 }
@@ -100,6 +101,7 @@ func (s *Staging) Restore(stages string) error {
 
 // Reset drops all stages. A node calls it when a full sync replaces its whole data. REQUIRES: no shard locked.
 func (s *Staging) Reset() {
+	s.departed.release()
 	for _, st := range s.all() {
 		s.ks.Lock(s.mask(&st.slots))
 		s.drop(st.name)
@@ -174,6 +176,14 @@ func (s *Staging) begin(tag Tag, name string, set *slots.Set) {
 	s.open(stage{tag: tag, name: name}, set)
 }
 
+// noteChange makes the mover sweep.
+func (s *Staging) noteChange() {
+	select {
+	case s.changed <- struct{}{}:
+	default:
+	}
+}
+
 // open adds set to the stage with the name of fresh, which becomes that stage if there is none.
 func (s *Staging) open(fresh stage, set *slots.Set) {
 	name := fresh.name
@@ -193,10 +203,7 @@ func (s *Staging) open(fresh stage, set *slots.Set) {
 	if st == nil {
 		st = &fresh
 		s.mu.stages[name] = st
-		select {
-		case s.began <- struct{}{}:
-		default:
-		}
+		s.noteChange()
 	}
 	st.slots.Union(set)
 	now := st.slots

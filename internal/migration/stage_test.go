@@ -234,6 +234,8 @@ func TestStageRefuses(t *testing.T) {
 		{"RW.STAGE", "RUN", "6.1", slotOf("foo"), "*0\r\n"},
 		{"RW.STAGE", "ATTACH", "6.1", "x"},
 		{"RW.LEAVE", "x"},
+		{"RW.LEAVE", "x", "0"},
+		{"RW.LEAVE", "1", "2", "0"},
 		{"RW.STAGE", "NOSUCH"},
 	} {
 		if err := b.do(words...); err == nil {

@@ -3,6 +3,7 @@ package migration
 import (
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 	"sync"
 
@@ -22,7 +23,7 @@ import (
 //	RW.STAGE FLUSH  stage [database]                    empty the stage (FLUSHALL or FLUSHDB at the source)
 //	RW.STAGE ATTACH stage slots                         the slots now belong to the shard
 //	RW.STAGE DROP   stage                               the attempt has ended
-//	RW.LEAVE slots                                      the slots no longer belong to the shard
+//	RW.LEAVE [index] slots                              the slots no longer belong to the shard
 var (
 	cmdStage  = []byte("RW.STAGE")
 	subBegin  = []byte("BEGIN")
@@ -50,7 +51,7 @@ func (s *Staging) Specs() []command.Spec {
 		}
 		return spec
 	}
-	leave := sub("rw.leave", 2, s.shardsOfRanges, s.runLeave)
+	leave := sub("rw.leave", -2, s.shardsOfRanges, s.runLeave)
 	return []command.Spec{
 		{Name: "rw.stage", Arity: -2, Flags: flags, Cats: acl.Dangerous, Group: "cluster", Subs: []command.Spec{
 			sub("begin", 5, s.shardsOfRanges, s.runBegin),
@@ -258,9 +259,17 @@ func (s *Staging) runDrop(c *command.Ctx) error {
 }
 
 func (s *Staging) runLeave(c *command.Ctx) error {
-	set, err := parseRanges(string(c.Args[1]))
-	if err != nil {
+	set, err := parseRanges(string(c.Args[len(c.Args)-1]))
+	if err != nil || len(c.Args) > 3 {
 		return resp.ErrSyntax
+	}
+	if len(c.Args) == 3 {
+		index, err := strconv.ParseUint(string(c.Args[1]), 10, 64)
+		if err != nil {
+			return resp.ErrSyntax
+		}
+		s.departed.add(&set, index)
+		s.noteChange()
 	}
 	s.leave(&set)
 	c.Out.OK()

@@ -24,6 +24,7 @@ const (
 // those that the stream will never name again. It returns how soon it is to be repeated, 0: at the
 // next View or stage.
 func (m *Mover) sweep(v *topology.View) (again time.Duration) {
+	m.o.Staging.departed.follow(v, m.o.Self)
 	shard := v.ShardOf(m.o.Self)
 	if shard == nil {
 		return 0
