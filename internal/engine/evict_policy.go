@@ -140,7 +140,7 @@ func (k *Keyspace) countSnapshotBytes(n int64) {
 	k.counted.Add(-n)
 }
 
-// SnapshotBytes returns the bytes of big collections that only snapshots still read.
+// SnapshotBytes returns about the bytes of big collections and dropped slots that only snapshots still read.
 func (k *Keyspace) SnapshotBytes() int64 { return k.eviction.snapshotBytes.Load() }
 
 // DataBytes returns UsedMemory without SnapshotBytes.

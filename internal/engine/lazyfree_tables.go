@@ -15,6 +15,11 @@ type detachedTables struct {
 	next    int            // the first table that is not free yet
 	pos     uint64         // the first bucket of it that is not free yet
 	serial  uint64         // counts the detached tables of a shard
+
+	// A dropped slot that waits for a snapshot is measured in steps (measureStepLocked).
+	cursor      uint64
+	measured    bool
+	exemptBytes int64 // its share of Keyspace.SnapshotBytes
 }
 
 // slotScan is a snapshot that may still have to read a slot.
@@ -196,14 +201,30 @@ func (k *Keyspace) freeTablesStepLocked(sh *shard, g *detachedTables, n int) boo
 	return true
 }
 
+// measureStepLocked exempts the records in about n buckets of a dropped slot from maxmemory. Only a
+// snapshot still reads them, and no key must be evicted for them. Evict does this before it evicts.
+func (k *Keyspace) measureStepLocked(sh *shard, g *detachedTables, n int) {
+	t := table.Table{A: sh.arena, H: &g.headers[0], Hash: &k.hash}
+	bytes := int64(0)
+	for ; n > 0 && !g.measured; n-- {
+		g.cursor = t.Scan(g.cursor, func(r table.Rec) { bytes += sh.memoryUsage(r, detachedSamples) })
+		g.measured = g.cursor == 0
+	}
+	g.exemptBytes += bytes
+	k.countSnapshotBytes(bytes)
+}
+
 // freeDetachedTablesLocked frees at most n buckets of detached tables that no snapshot
-// needs, and reports whether there were any.
+// needs, or measures those of a dropped slot that one needs. It reports whether there were any.
 func (k *Keyspace) freeDetachedTablesLocked(sh *shard, n int) (freed bool) {
 	for i, g := range sh.detachedTables {
 		if g.neededLocked() {
-			continue
-		}
-		if k.freeTablesStepLocked(sh, g, n) {
+			if g.sp != nil || g.measured {
+				continue
+			}
+			k.measureStepLocked(sh, g, n)
+		} else if k.freeTablesStepLocked(sh, g, n) {
+			k.countSnapshotBytes(-g.exemptBytes)
 			sh.detachedTables = append(sh.detachedTables[:i], sh.detachedTables[i+1:]...)
 			sh.pendingFrees.Add(-1)
 		}

@@ -28,9 +28,13 @@ func (a *Access) Elements(s slots.Slot, r Record) int {
 // table. In a collection it measures the given number of samples, or all elements if that
 // is 0.
 func (a *Access) MemoryUsage(s slots.Slot, r Record, samples int64) int64 {
-	n := r.RefSize() + bucketBytesPerKey
-	if r.rec.Flags()&table.FlagRoot != 0 {
-		n += opsOf(r.Type()).size(&a.k.shards[a.k.ShardOf(s)], r.rec.Root(), int(min(samples, math.MaxInt32)))
+	return a.k.shards[a.k.ShardOf(s)].memoryUsage(r.rec, int(min(samples, math.MaxInt32)))
+}
+
+func (sh *shard) memoryUsage(r table.Rec, samples int) int64 {
+	n := Record{r, sh.arena}.RefSize() + bucketBytesPerKey
+	if r.Flags()&table.FlagRoot != 0 {
+		n += opsOf(typeOf(r)).size(sh, r.Root(), samples)
 	}
 	return n
 }

@@ -536,3 +536,57 @@ func TestPinsWithoutSpace(t *testing.T) {
 		}
 	}
 }
+
+// A slot that is dropped while a snapshot still has to read it does not count for maxmemory. Otherwise a
+// move that fails during a save would make its target evict.
+func TestDroppedSlotUnderSnapshotEvictsNothing(t *testing.T) {
+	k := newKeyspace(t, Options{Shards: 2})
+	k.SetLimits(collectionLimits)
+	const own, staged = 1000, slots.Slot(1)
+	fill := func(db int, slot slots.Slot, keys, elements int) {
+		k.Lock(k.AllShards())
+		defer k.Unlock(k.AllShards())
+		a := k.Access(db, testNow, ModeApply)
+		for i := range keys * elements {
+			var l List
+			if _, err := l.Open(&a, slot, fmt.Append(nil, elements, ":", i%keys)); err != nil {
+				t.Fatal(err)
+			}
+			if err := l.PushTail([]byte("element")); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	fill(0, 0, own, 1)
+	fill(k.StagingDB(0), staged+2, 1, 1) // the headers of the hidden database stay
+	before := k.UsedMemory()
+	fill(k.StagingDB(0), staged, 10_000, 1)
+	fill(k.StagingDB(0), staged, 10, 5000)
+	set := k.Eviction()
+	set.Policy, set.LimitBytes = AllKeysRandom, before+(k.UsedMemory()-before)/4
+	k.SetEviction(set)
+	s, err := k.Snapshot(SnapshotOptions{DB: -1, Staged: func() bool { return true }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	k.Lock(k.AllShards())
+	k.DropStaged(staged)
+	k.Unlock(k.AllShards())
+	awaitTrue(t, "the end of eviction", func() bool { return k.Evict(testNow, time.Second) != EvictRunning })
+	if n := k.Len(0); n != own || k.OverLimit() {
+		t.Errorf("%d keys of %d are left, and %d bytes of %d count", n, own, k.CountedBytes(), set.LimitBytes)
+	}
+	seen := 0
+	for b := new(Batch); s.Next(b) == nil; {
+		_ = b.Each(func(Entry) error { seen++; return nil })
+	}
+	if s.Close(); seen != own+1+10_000+10 {
+		t.Errorf("the snapshot has %d keys", seen)
+	}
+	for k.BackgroundStep(testNow, time.Second) {
+	}
+	if n := k.SnapshotBytes(); n != 0 {
+		t.Errorf("%d bytes are exempt after the snapshot", n)
+	}
+}
