@@ -1,10 +1,8 @@
 package engine
 
 import (
-	"cmp"
 	"errors"
 	"io"
-	"slices"
 
 	"github.com/redwingdb/redwing/internal/clock"
 	"github.com/redwingdb/redwing/internal/slots"
@@ -109,11 +107,6 @@ func (k *Keyspace) Snapshot(o SnapshotOptions) (*Snapshot, error) {
 			k.snapshotBegun(held)
 		}
 	}()
-	for db := range 2 * k.databases {
-		if db == o.DB || o.DB == -1 && !k.hidden(db) {
-			s.scanLocked(mask, db)
-		}
-	}
 	if o.AtPoint != nil {
 		o.AtPoint()
 	}
@@ -124,24 +117,22 @@ func (k *Keyspace) Snapshot(o SnapshotOptions) (*Snapshot, error) {
 				s.staged.Add(slot)
 			}
 		}
-		for db := range k.databases {
-			s.scanLocked(mask, k.StagingDB(db))
+	}
+	for i := range k.shards {
+		if mask&(1<<i) == 0 {
+			continue
+		}
+		sh := &k.shards[i]
+		for db := range sh.spaces {
+			covered := db == o.DB || o.DB == -1 && !k.hidden(db) || s.staged != nil && k.hidden(db)
+			if sp := sh.spaces[db].Load(); sp != nil && covered {
+				w := &spaceScan{snap: s, sh: sh, sp: sp, db: db}
+				sp.activeScans = append(sp.activeScans, activeScan{w, -1})
+				s.scans = append(s.scans, w)
+			}
 		}
 	}
-	slices.SortStableFunc(s.scans, func(a, b *spaceScan) int { return cmp.Compare(a.sh.index, b.sh.index) })
 	return s, nil
-}
-
-// scanLocked adds database db of the shards in mask to the snapshot. REQUIRES: these shards locked.
-func (s *Snapshot) scanLocked(mask ShardMask, db int) {
-	for i := range s.k.shards {
-		sh := &s.k.shards[i]
-		if sp := sh.spaces[db].Load(); sp != nil && mask&(1<<i) != 0 {
-			w := &spaceScan{snap: s, sh: sh, sp: sp, db: db}
-			sp.activeScans = append(sp.activeScans, activeScan{w, -1})
-			s.scans = append(s.scans, w)
-		}
-	}
 }
 
 // StagedSlots returns the slots that have staged keys in the snapshot (SnapshotOptions.Staged), or nil.
