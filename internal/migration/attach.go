@@ -67,17 +67,21 @@ func (m *Mover) resendSlot(tag Tag, name string, slot slots.Slot) {
 	m.o.Log.Append(&block)
 }
 
-// dropMovedSlots drops the slots of set that have left this shard, here and, by an effect, at the
+// dropMovedSlots drops the slots of set that have left this shard by evidence, here and, by an effect, at the
 // replicas. The engine frees the memory in steps. A slot that has come back stays: it gets keys only
 // under its data shard's lock, and after the View says that this shard owns or imports it. So under
 // that lock the View is right.
-func (m *Mover) dropMovedSlots(set *slots.Set) {
+func (m *Mover) dropMovedSlots(set *slots.Set, evidence func(*topology.View, *topology.Shard) slots.Set) {
 	var block effects.Block
 	byShard(m.o.Keyspace, set, func(mask engine.ShardMask, part *slots.Set) {
 		m.o.Keyspace.Lock(mask)
 		defer m.o.Keyspace.Unlock(mask)
 		v := m.o.Topology.View()
-		left := m.leftSlots(v)
+		own := v.ShardOf(m.o.Self)
+		if own == nil {
+			return
+		}
+		left := evidence(v, own)
 		if part.Intersect(&left); part.Empty() {
 			return
 		}

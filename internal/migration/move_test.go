@@ -285,7 +285,7 @@ func TestDropKeepsSlotsThatCameBack(t *testing.T) {
 	c.settled(t, job, topology.MoveCommitted, a1)
 	both := left
 	both.Add(back)
-	a1.mover.dropMovedSlots(&both)
+	a1.mover.dropMovedSlots(&both, (*topology.View).MovedAway)
 	for _, n := range []*testNode{a1, a2} {
 		eventually(t, "the slot that left is dropped", func() bool { return n.ks.SlotKeys(gone) == 0 })
 		if got := n.ks.SlotKeys(back); got != 1 {
@@ -743,4 +743,34 @@ func TestBackPressureConverges(t *testing.T) {
 	c.settled(t, job, topology.MoveCommitted, a1, b1)
 	t.Logf("%d writes", writes)
 	m.verify(t, c.log.newest.Load(), map[topology.ShardID][]*testNode{shardA: {a1, a2}, shardB: {b1, b2}})
+}
+
+// Version 1 does not record in Shard.Left that slots have left. The source must drop them although the
+// cluster has version 2 by then.
+func TestVersionRaisedBetweenCommitAndDrop(t *testing.T) {
+	c, a1, a2, b1, b2 := newCluster(t)
+	var skipped atomic.Bool
+	c.log.refuse = func(_ *nodeLog, e topology.Entry) error {
+		if e.Kind() != topology.KindCommitMove || skipped.Swap(true) {
+			return nil
+		}
+		// The source drops slots under their locks.
+		a1.ks.Lock(a1.ks.AllShards())
+		defer a1.ks.Unlock(a1.ks.AllShards())
+		c.log.must(e)
+		c.raiseVersion()
+		if _, err := a1.tlog.Fresh(c.ctx); err != nil {
+			t.Error(err)
+		}
+		return errors.New("answer lost")
+	}
+	m := load(t, a1, 1000)
+	for _, ends := range [][2]topology.ShardID{{shardA, shardB}, {shardB, shardA}} {
+		job, err := a1.mover.Begin(context.Background(), ends[0], ends[1], lowSlots(8000), topology.Waivers{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.settled(t, job, topology.MoveCommitted, a1, b1)
+		m.verify(t, c.log.newest.Load(), map[topology.ShardID][]*testNode{shardA: {a1, a2}, shardB: {b1, b2}})
+	}
 }

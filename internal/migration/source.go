@@ -146,7 +146,8 @@ func (s *source) act(ctx context.Context, a SourceAction) {
 	case SourceDoClose:
 		s.closeConn()
 	case SourceDoDropSlots:
-		s.m.dropMovedSlots(&s.move.slots)
+		// Not LeftSlots: the version may have been raised since a commit in version 1.
+		s.m.dropMovedSlots(&s.move.slots, (*topology.View).MovedAway)
 		s.m.log.Info("slots moved away", zap.String("job", s.move.job), zap.Int("slots", s.move.slots.Len()))
 	}
 }

@@ -73,7 +73,7 @@ func (m *Mover) dropLeftSlots(v *topology.View) {
 		}
 	}
 	if !outdated.Empty() {
-		m.dropMovedSlots(&outdated)
+		m.dropMovedSlots(&outdated, (*topology.View).LeftSlots)
 		m.log.Info("dropped outdated keys of slots that have moved away", zap.Int("slots", outdated.Len()))
 	}
 }
@@ -93,7 +93,7 @@ func (m *Mover) PrepareImport(ctx context.Context, slot slots.Slot) error {
 	}
 	if m.o.Keyspace.SlotKeys(slot) > 0 && m.o.Topology.View().AtLeast(topology.Version2) {
 		set := slots.SetOf(slots.Range{From: slot, To: slot})
-		m.dropMovedSlots(&set)
+		m.dropMovedSlots(&set, (*topology.View).LeftSlots)
 	}
 	return nil
 }

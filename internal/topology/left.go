@@ -10,13 +10,20 @@ import "github.com/redwingdb/redwing/internal/slots"
 // Not to own a slot is no evidence. A shard may hold the only copy of such keys: while it imports the
 // slot, after SETSLOT STABLE or DELSLOTS, and after a recovery that has lost the entry of a move.
 func (v *View) LeftSlots(s *Shard) (left slots.Set) {
+	if !v.AtLeast(Version2) {
+		return v.MovedAway(s)
+	}
 	if s.Left != nil {
 		left = *s.Left
 	}
-	if v.AtLeast(Version2) {
-		return left
-	}
-	// Version1 knows only the last atomic moves, and not whether an import has begun and ended since.
+	return left
+}
+
+// MovedAway returns the slots that the last atomic moves have taken from s, and that s neither owns nor
+// imports now. That is all that Version1 knows. It does not show whether an import has begun and ended since,
+// so RaiseVersion does not copy it to Shard.Left. It is exact for the source of a move, which lets no key in
+// from before the commit until it has dropped the slots.
+func (v *View) MovedAway(s *Shard) (left slots.Set) {
 	for i := range v.Moves {
 		switch m := &v.Moves[i]; {
 		case m.State != MoveCommitted:
