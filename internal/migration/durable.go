@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redwingdb/redwing/internal/clock"
 	"github.com/redwingdb/redwing/internal/slots"
 	"github.com/redwingdb/redwing/internal/topology"
 )
@@ -28,9 +27,6 @@ var (
 	errSynced = errors.New("migration: a replica was fully synced during the attempt")
 	errPaused = errors.New("the target is shutting down")
 )
-
-// settlePoll is how often Settle looks at the attempts.
-const settlePoll = 5 * time.Millisecond
 
 // Readiness is what the primary of a target knows of its shard at one step of an attempt.
 type Readiness struct {
@@ -159,21 +155,20 @@ func (m *Mover) Pause(on bool) {
 // slots are attached or dropped. A save after that has all keys that the shard owns. It returns the
 // error of ctx. REQUIRES: Pause(true).
 func (m *Mover) Settle(ctx context.Context) error {
-	for m.committing() {
-		if err := clock.Sleep(ctx, settlePoll); err != nil {
-			return err
+	m.mu.Lock()
+	var undecided []*target
+	for _, t := range m.mu.targets {
+		if t.committing {
+			undecided = append(undecided, t)
+		}
+	}
+	m.mu.Unlock()
+	for _, t := range undecided {
+		select {
+		case <-t.done:
+		case <-ctx.Done():
+			return ctx.Err()
 		}
 	}
 	return nil
-}
-
-func (m *Mover) committing() bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for _, t := range m.mu.targets {
-		if t.committing {
-			return true
-		}
-	}
-	return false
 }

@@ -774,3 +774,37 @@ func TestVersionRaisedBetweenCommitAndDrop(t *testing.T) {
 		m.verify(t, c.log.newest.Load(), map[topology.ShardID][]*testNode{shardA: {a1, a2}, shardB: {b1, b2}})
 	}
 }
+
+// A shutdown saves only when the log has decided a commit that the target has proposed.
+func TestSettleWaitsForProposedCommit(t *testing.T) {
+	c, a1, _, b1, _ := newCluster(t)
+	proposed, decide := make(chan struct{}), make(chan struct{})
+	onProposal, release := sync.OnceFunc(func() { close(proposed) }), sync.OnceFunc(func() { close(decide) })
+	defer release()
+	c.log.refuse = func(_ *nodeLog, e topology.Entry) error {
+		switch e.Kind() {
+		case topology.KindCommitMove:
+			onProposal()
+			<-decide
+		case topology.KindAbortMove:
+			return errors.New("no leader") // the source's patience must not end the attempt
+		}
+		return nil
+	}
+	load(t, a1, 1000)
+	keys := a1.ks.Keys()
+	if _, err := a1.mover.Begin(context.Background(), shardA, shardB, slots.All(), topology.Waivers{}); err != nil {
+		t.Fatal(err)
+	}
+	<-proposed
+	b1.mover.Pause(true)
+	ended, cancel := context.WithCancel(context.Background())
+	cancel()
+	if err := b1.mover.Settle(ended); !errors.Is(err, context.Canceled) {
+		t.Errorf("Settle with an undecided commit: %v", err)
+	}
+	release()
+	if err := b1.mover.Settle(context.Background()); err != nil || b1.ks.Keys() != keys {
+		t.Errorf("after Settle the target has %d keys of %d (%v)", b1.ks.Keys(), keys, err)
+	}
+}
