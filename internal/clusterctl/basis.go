@@ -50,7 +50,7 @@ func survey(ctx context.Context, c *Conns, seed string) (*State, basis, error) {
 		if !j.Running() {
 			continue
 		}
-		set, err := parseRanges(j.Slots)
+		set, err := slots.ParseSet(j.Slots)
 		if err != nil {
 			return nil, basis{}, fmt.Errorf("job %s: %w", shortID(j.Name), err)
 		}
@@ -109,7 +109,7 @@ func (b *basis) movable(n *Node) slots.Set {
 func (s *State) afterMoves(jobs []Migration) *State {
 	out := &State{Self: s.Self, Nodes: slices.Clone(s.Nodes)}
 	for _, j := range jobs {
-		set, err := parseRanges(j.Slots)
+		set, err := slots.ParseSet(j.Slots)
 		target := out.PrimaryOf(j.Target)
 		if err != nil || target == nil {
 			continue // survey has checked the ranges
@@ -129,7 +129,7 @@ func (b *basis) runningSteps(st *State, pick func(from, to *Node) bool) ([]Step,
 	count := 0
 	for _, j := range b.jobs {
 		from, to := st.PrimaryOf(j.Source), st.PrimaryOf(j.Target)
-		set, err := parseRanges(j.Slots)
+		set, err := slots.ParseSet(j.Slots)
 		if from == nil || to == nil || err != nil || !pick(from, to) {
 			continue
 		}

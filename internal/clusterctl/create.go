@@ -174,7 +174,7 @@ func (f *initialState) todo(st *State, s Step) (Step, error) {
 }
 
 func (f *initialState) slotsLeft(st *State, s Step, me *Node) (Step, error) {
-	rest, err := parseRanges(s.Slots)
+	rest, err := slots.ParseSet(s.Slots)
 	if err != nil {
 		return s, err
 	}

@@ -46,7 +46,7 @@ func TestLayout(t *testing.T) {
 		}
 		var all slots.Set
 		for _, s := range p.Steps {
-			set := must[slots.Set](t)(parseRanges(s.Slots))
+			set := must[slots.Set](t)(slots.ParseSet(s.Slots))
 			if all.Intersects(&set) {
 				t.Errorf("%s: %s is given twice", c.addrs, s.Slots)
 			}

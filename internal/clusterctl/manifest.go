@@ -140,7 +140,7 @@ func (m *Manifest) check() error {
 		if s.File == "" || s.File != filepath.Base(s.File) || s.File == "." || s.File == ".." {
 			return fmt.Errorf("%w: %s names the file %q", ErrDamaged, manifestName, s.File)
 		}
-		set, err := parseRanges(s.Slots)
+		set, err := slots.ParseSet(s.Slots)
 		if err != nil {
 			return fmt.Errorf("%w: %s: %w", ErrDamaged, manifestName, err)
 		}

@@ -41,7 +41,7 @@ func (m *Migration) succeeded() bool { return strings.EqualFold(m.State, "succes
 
 // Count returns how many slots the job moves.
 func (m *Migration) Count() int {
-	set, err := parseRanges(m.Slots)
+	set, err := slots.ParseSet(m.Slots)
 	if err != nil {
 		return 0
 	}
@@ -57,20 +57,8 @@ func (m *Migration) Phase() string {
 }
 
 func (m *Migration) covers(left *slots.Set) bool {
-	set, err := parseRanges(m.Slots)
+	set, err := slots.ParseSet(m.Slots)
 	return err == nil && set.Intersects(left)
-}
-
-func parseRanges(text string) (slots.Set, error) {
-	var set slots.Set
-	for f := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == ' ' || r == ',' }) {
-		r, err := ParseRange(f)
-		if err != nil {
-			return set, err
-		}
-		set.AddRange(r)
-	}
-	return set, nil
 }
 
 // Migrations returns the slot moves of the whole cluster, newest first. A node lists only the jobs

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redwingdb/redwing/internal/migration"
 	"github.com/redwingdb/redwing/internal/slots"
 )
 
@@ -31,7 +32,7 @@ func (c *Conns) moveSlots(ctx context.Context, steps []Step, pr Progress) error 
 	// again.
 	whole := context.WithoutCancel(ctx)
 	for _, s := range steps {
-		want, err := parseRanges(s.Slots)
+		want, err := slots.ParseSet(s.Slots)
 		if err != nil {
 			return err
 		}
@@ -95,7 +96,7 @@ func (c *Conns) tryBegin(ctx context.Context, s Step, rest slots.Set) error {
 	rest.Subtract(&target.Slots)
 	for i := range jobs {
 		if j := &jobs[i]; j.Running() && j.Target == target.ID {
-			moving, err := parseRanges(j.Slots)
+			moving, err := slots.ParseSet(j.Slots)
 			if err != nil {
 				return err
 			}
@@ -126,9 +127,6 @@ type follower struct {
 	waits      string // why a job does not go on, for an error
 	lastChange time.Time
 }
-
-// phasePersist is the state of a job whose target writes the slots to its files.
-const phasePersist = "persist"
 
 // followPeriod is how often a follower reads the state.
 const followPeriod = 100 * time.Millisecond
@@ -191,7 +189,7 @@ func (f *follower) poll(ctx context.Context) (over bool, err error) {
 	f.waits = ""
 	saving := false // a save of all data shows no progress here; the target ends the job if it fails
 	for i := range running {
-		saving = saving || running[i].State == phasePersist
+		saving = saving || running[i].State == migration.PhasePersist
 		if running[i].Message != "" {
 			f.waits = " (" + string(running[i].Message) + ")"
 		}

@@ -223,7 +223,7 @@ func TestRebalance(t *testing.T) {
 		"n0 gives 1366 slots to n3 (0-1365)", "n1 gives 1365 slots to n3 (4096-5460)", "n2 gives 1365 slots to n3 (8192-9556)")
 	double := plan(RebalanceOptions{Weights: map[string]float64{w.Node(3).ID: 2}})
 	apply(t, c, double)
-	if set := must[slots.Set](t)(parseRanges(w.Slots(w.Node(3)))); set.Len() != 6553 && set.Len() != 6554 {
+	if set := must[slots.Set](t)(slots.ParseSet(w.Slots(w.Node(3)))); set.Len() != 6553 && set.Len() != 6554 {
 		t.Errorf("weight 2 of 5 is %d slots", set.Len())
 	}
 }

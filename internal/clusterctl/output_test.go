@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/redwingdb/redwing/internal/clusterctl/fakecluster"
+	"github.com/redwingdb/redwing/internal/slots"
 )
 
 func TestCount(t *testing.T) {
@@ -36,7 +37,7 @@ func TestTablesFit(t *testing.T) {
 	for i := range 6 {
 		n := Node{ID: fmt.Sprintf("%040d", i), Addr: addr(i), Flags: []string{"master"}}
 		if i < 3 {
-			n.Slots, _ = parseRanges(fmt.Sprintf("%d-%d %d-%d %d", i*5000, i*5000+2000, i*5000+2500, i*5000+4000, i*5000+4500))
+			n.Slots, _ = slots.ParseSet(fmt.Sprintf("%d-%d %d-%d %d", i*5000, i*5000+2000, i*5000+2500, i*5000+4000, i*5000+4500))
 		} else {
 			n.Primary = fmt.Sprintf("%040d", i-3)
 		}

@@ -78,7 +78,7 @@ func rangeArgs(args []any, set *slots.Set) []any {
 }
 
 func (s Step) assignSlots(ctx context.Context, c *Conns) error {
-	want, err := parseRanges(s.Slots)
+	want, err := slots.ParseSet(s.Slots)
 	if err != nil {
 		return err
 	}
@@ -102,7 +102,7 @@ func (s Step) assignSlots(ctx context.Context, c *Conns) error {
 // takeLost takes slots from a shard that is down, by the commands of redis-cli --cluster fix: they
 // are deleted and added in one transaction.
 func (s Step) takeLost(ctx context.Context, c *Conns) error {
-	want, err := parseRanges(s.Slots)
+	want, err := slots.ParseSet(s.Slots)
 	if err != nil {
 		return err
 	}

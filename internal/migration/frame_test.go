@@ -7,8 +7,6 @@ import (
 	"runtime"
 	"testing"
 	"testing/iotest"
-
-	"github.com/redwingdb/redwing/internal/slots"
 )
 
 func TestFrames(t *testing.T) {
@@ -86,32 +84,4 @@ func FuzzFrames(f *testing.F) {
 			t.Errorf("%x was read as %x", wire, again)
 		}
 	})
-}
-
-func FuzzParseRanges(f *testing.F) {
-	for _, text := range []string{"0-16383", "1 3 5-7", "", "5-4", "16384", "1-"} {
-		f.Add(text)
-	}
-	f.Fuzz(func(t *testing.T, text string) {
-		set, err := parseRanges(text)
-		if err != nil {
-			return
-		}
-		again, err := parseRanges(set.String())
-		if err != nil || again != set {
-			t.Errorf("%q is %q, which is %v, %v", text, set.String(), again.String(), err)
-		}
-	})
-}
-
-func TestParseRangesRefuses(t *testing.T) {
-	for _, text := range []string{"x", "16384", "5-4", "-1", "1-2-3", "1-", "99999999999"} {
-		if set, err := parseRanges(text); err == nil {
-			t.Errorf("%q is %v", text, set.String())
-		}
-	}
-	all := slots.All()
-	if set, err := parseRanges(all.String()); err != nil || set != all {
-		t.Errorf("all slots: %v, %v", set.String(), err)
-	}
 }

@@ -90,7 +90,7 @@ func (s *Staging) Restore(stages string) error {
 		name, rest, _ := strings.Cut(line, " ")
 		tagText, ranges, _ := strings.Cut(rest, " ")
 		tag, ok := ParseTag(tagText)
-		set, err := parseRanges(ranges)
+		set, err := slots.ParseSet(ranges)
 		if !ok || err != nil || set.Empty() {
 			return fmt.Errorf("migration: %.200q describes no stage", line)
 		}

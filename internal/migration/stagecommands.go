@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"strings"
 	"sync"
 
 	"github.com/redwingdb/redwing/internal/acl"
@@ -78,7 +77,7 @@ func hidden(run command.Handler) command.Handler {
 // shardsOfRanges returns the shards of the last argument, a set of slots. For a malformed
 // one it returns none, and the handler refuses it.
 func (s *Staging) shardsOfRanges(c *command.Ctx) engine.ShardMask {
-	set, err := parseRanges(string(c.Args[len(c.Args)-1]))
+	set, err := slots.ParseSet(string(c.Args[len(c.Args)-1]))
 	if err != nil {
 		return 0
 	}
@@ -95,7 +94,7 @@ func (s *Staging) shardOfSlot(c *command.Ctx) engine.ShardMask {
 
 func (s *Staging) runBegin(c *command.Ctx) error {
 	tag, ok := ParseTag(string(c.Args[3]))
-	set, err := parseRanges(string(c.Args[4]))
+	set, err := slots.ParseSet(string(c.Args[4]))
 	if !ok || err != nil || set.Empty() {
 		return resp.ErrSyntax
 	}
@@ -243,7 +242,7 @@ func (s *Staging) runFlush(c *command.Ctx) error {
 }
 
 func (s *Staging) runAttach(c *command.Ctx) error {
-	set, err := parseRanges(string(c.Args[3]))
+	set, err := slots.ParseSet(string(c.Args[3]))
 	if err != nil {
 		return resp.ErrSyntax
 	}
@@ -259,7 +258,7 @@ func (s *Staging) runDrop(c *command.Ctx) error {
 }
 
 func (s *Staging) runLeave(c *command.Ctx) error {
-	set, err := parseRanges(string(c.Args[len(c.Args)-1]))
+	set, err := slots.ParseSet(string(c.Args[len(c.Args)-1]))
 	if err != nil || len(c.Args) > 3 {
 		return resp.ErrSyntax
 	}
@@ -274,23 +273,6 @@ func (s *Staging) runLeave(c *command.Ctx) error {
 	s.leave(&set)
 	c.Out.OK()
 	return nil
-}
-
-// parseRanges parses the text of slots.Set.String: "0-10 12 15-20".
-func parseRanges(text string) (set slots.Set, err error) {
-	for word := range strings.FieldsSeq(text) {
-		first, last, isRange := strings.Cut(word, "-")
-		from, ok := parseSlot([]byte(first))
-		to := from
-		if isRange && ok {
-			to, ok = parseSlot([]byte(last))
-		}
-		if !ok || from > to {
-			return slots.Set{}, fmt.Errorf("migration: %q is no range of slots", word)
-		}
-		set.AddRange(slots.Range{From: from, To: to})
-	}
-	return set, nil
 }
 
 // parseSlot parses the decimal number of a slot.
