@@ -7,6 +7,7 @@ import (
 
 	"github.com/redwingdb/redwing/internal/clock"
 	"github.com/redwingdb/redwing/internal/persist/aof"
+	"github.com/redwingdb/redwing/internal/slots"
 	"github.com/redwingdb/redwing/internal/topology"
 )
 
@@ -35,6 +36,14 @@ func (f moveFiles) Persist(ctx context.Context) error {
 		return f.o.Saves.AwaitSave(ctx)
 	}
 	f.o.Keyspace.NoteChanges(0, 1) // as after any write that no file gets, a restart must report a loss
+	return nil
+}
+
+// Purge implements migration.Files.
+func (f moveFiles) Purge(ctx context.Context, set *slots.Set) error {
+	if f.o.Config.AppendOnly.Get() || f.o.Saves.HasSavePoints() && f.o.Saves.MayHaveKeysOf(set) {
+		return f.Persist(ctx)
+	}
 	return nil
 }
 

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redwingdb/redwing/internal/slots"
 	"github.com/redwingdb/redwing/internal/topology"
 )
 
@@ -70,10 +69,11 @@ func (r Readiness) Check(v *topology.View, job string) error {
 
 // checkNoOwnKeys returns an error if this node has keys of a slot of mv that are not known to be
 // outdated. They may be the only copy, and the staged keys would replace them.
-func (m *Mover) checkNoOwnKeys(v *topology.View, mv *topology.Move, left *slots.Set) error {
+func (m *Mover) checkNoOwnKeys(v *topology.View, mv *topology.Move) error {
 	if !v.AtLeast(topology.Version2) {
 		return nil // the log does not know all slots that have left
 	}
+	left := m.leftSlots(v)
 	for slot := range mv.Slots.Each() {
 		if !left.Has(slot) && m.o.Keyspace.SlotKeys(slot) > 0 {
 			return fmt.Errorf("the target has keys of slot %d that the move would delete: finish their import with SETSLOT and MIGRATE, or delete them there with CLUSTER FLUSHSLOT", slot)
@@ -102,14 +102,17 @@ func (t *target) awaitReplicas(ctx context.Context, offset int64, commit bool) e
 }
 
 // persist tells the source when the files and the replicas have its snapshot.
-func (t *target) persist() error {
-	if t.progress.keysDone.Load() > 0 || t.returning {
-		if err := t.m.o.Files.Persist(t.ctx); err != nil {
-			if t.ctx.Err() != nil {
-				return err
-			}
-			return t.m.failJob(t.tag, fmt.Errorf("the target cannot save the slots: %w", err))
+func (t *target) persist() (err error) {
+	if t.progress.keysDone.Load() > 0 {
+		err = t.m.o.Files.Persist(t.ctx)
+	} else {
+		err = t.m.o.Files.Purge(t.ctx, &t.move.slots) // the slots may have been here before
+	}
+	if err != nil {
+		if t.ctx.Err() != nil {
+			return err
 		}
+		return t.m.failJob(t.tag, fmt.Errorf("the target cannot save the slots: %w", err))
 	}
 	ctx, cancel := context.WithTimeout(t.ctx, 2*t.m.o.NodeTimeout())
 	defer cancel()

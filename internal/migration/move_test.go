@@ -808,3 +808,22 @@ func TestSettleWaitsForProposedCommit(t *testing.T) {
 		t.Errorf("after Settle the target has %d keys of %d (%v)", b1.ks.Keys(), keys, err)
 	}
 }
+
+// A replica that is promoted during an import keeps all keys of the slot. So it must have dropped the
+// outdated ones before the import begins.
+func TestPrepareImportWaitsForReplicas(t *testing.T) {
+	c, a1, _, b1, _ := newCluster(t)
+	c.raiseVersion()
+	job, err := a1.mover.Begin(context.Background(), shardA, shardB, lowSlots(1), topology.Waivers{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.settled(t, job, topology.MoveCommitted, a1, b1)
+	a1.replica.Load().unlink()
+	a1.elog.AppendControl([]byte("PING"))
+	ended, cancel := context.WithCancel(context.Background())
+	cancel()
+	if err := a1.mover.PrepareImport(ended, 0); err == nil {
+		t.Error("import of a slot that has left, with a replica that lags: no error")
+	}
+}

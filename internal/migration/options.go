@@ -48,6 +48,9 @@ type Files interface {
 	// Persist returns nil once the files have what is staged now, on disk unless the settings leave
 	// that to the operating system. It may take as long as a save of all data.
 	Persist(ctx context.Context) error
+	// Purge is Persist, unless the files are known to have no keys of set. The caller has dropped these
+	// slots, and a restart must not bring their keys back.
+	Purge(ctx context.Context, set *slots.Set) error
 	// Confirm returns nil once the effects up to offset are as durable as an acknowledged write.
 	Confirm(ctx context.Context, offset int64) error
 }
@@ -124,5 +127,7 @@ func (noReplicas) SyncsWithoutStages() uint64 { return 0 }
 type noFiles struct{}
 
 func (noFiles) Persist(context.Context) error { return nil }
+
+func (noFiles) Purge(context.Context, *slots.Set) error { return nil }
 
 func (noFiles) Confirm(context.Context, int64) error { return nil }

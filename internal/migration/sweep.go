@@ -2,6 +2,7 @@ package migration
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"go.uber.org/zap"
@@ -79,8 +80,10 @@ func (m *Mover) dropLeftSlots(v *topology.View) {
 }
 
 // PrepareImport must return nil before this node proposes to mark slot as importing. The mark protects
-// all keys of the slot, so outdated ones are dropped first. It waits until this run is the primary and has
-// taken the data over, and returns the error of ctx.
+// all keys of the slot, also those that a restart or a failover brings back. So if the slot has left the
+// shard, its outdated keys are first dropped from memory, from the files and from the linked replicas. That
+// takes a save only if none has ended since the slot left. PrepareImport waits until this run is the primary
+// and has taken the data over. It returns an error if ctx ends or the save fails.
 func (m *Mover) PrepareImport(ctx context.Context, slot slots.Slot) error {
 	for {
 		v := m.o.Topology.View()
@@ -91,9 +94,26 @@ func (m *Mover) PrepareImport(ctx context.Context, slot slots.Slot) error {
 			return err
 		}
 	}
-	if m.o.Keyspace.SlotKeys(slot) > 0 && m.o.Topology.View().AtLeast(topology.Version2) {
-		set := slots.SetOf(slots.Range{From: slot, To: slot})
+	v := m.o.Topology.View()
+	if left := m.leftSlots(v); !left.Has(slot) || !v.AtLeast(topology.Version2) {
+		return nil
+	}
+	set := slots.SetOf(slots.Range{From: slot, To: slot})
+	if m.o.Keyspace.SlotKeys(slot) > 0 {
 		m.dropMovedSlots(&set, (*topology.View).LeftSlots)
+	}
+	// A drop by another goroutine empties the slot before it appends its effect, both under this lock.
+	mask := m.o.Keyspace.Mask(slot)
+	m.o.Keyspace.Lock(mask)
+	offset := m.o.Log.Offset()
+	m.o.Keyspace.Unlock(mask)
+	err := m.o.Files.Purge(ctx, &set)
+	if err == nil {
+		err = m.o.Replicas.Confirm(ctx, offset)
+	}
+	if err != nil {
+		// Not %w: after a deadline, callers would take the outcome of the import for unknown.
+		return fmt.Errorf("a file or a replica still has outdated keys of slot %d, try again: %v", slot, err)
 	}
 	return nil
 }

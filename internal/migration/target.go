@@ -39,8 +39,6 @@ type target struct {
 	done      chan struct{} // closed when run has returned
 	fullSyncs uint64        // Replicas.SyncsWithoutStages before the stage began
 	room      roomGuard
-	// returning: some of the slots have been here before, so the files may have outdated keys of them.
-	returning bool
 	// committing: CommitMove may have been proposed. Guarded by m.mu.
 	committing bool
 
@@ -133,8 +131,7 @@ func (m *Mover) admit(ctx context.Context, l *peerConn, b *begin, peer topology.
 	if err := m.checkRoom(mv, b.Bytes); err != nil {
 		return nil, m.failJob(b.tag(), err)
 	}
-	left := m.leftSlots(v)
-	if err := m.checkNoOwnKeys(v, mv, &left); err != nil {
+	if err := m.checkNoOwnKeys(v, mv); err != nil {
 		return nil, m.failJob(b.tag(), err)
 	}
 	if err := (Readiness{Having: m.o.Replicas.Having(0)}).Check(v, b.Job); err != nil {
@@ -145,7 +142,7 @@ func (m *Mover) admit(ctx context.Context, l *peerConn, b *begin, peer topology.
 		name: m.o.Staging.newName(b.TargetTerm),
 		job:  NewTargetJob(m.times(), b.tag(), clock.Mono()), events: make(chan TargetEventKind, 64),
 		facts: newLatestFacts(), done: make(chan struct{}), staged: map[engine.ShardMask]int{}, fullSyncs: m.o.Replicas.SyncsWithoutStages(),
-		room: roomGuard{mayEvict: mv.Eviction}, returning: left.Intersects(&mv.Slots),
+		room: roomGuard{mayEvict: mv.Eviction},
 	}
 	t.progress = newProgress(RoleTarget, &t.move)
 	t.progress.keysTotal.Store(b.Keys)

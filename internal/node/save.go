@@ -23,7 +23,7 @@ func (n *Node) buildSaves() error {
 	n.saves = persist.NewSaver(persist.SaverOptions{
 		FS: n.disk, Path: filepath.Join(dir, n.cfg.DBFileName.Get()),
 		Keyspace: n.keyspace, Jobs: n.turns, Libraries: n.scripts,
-		Position: n.position, Settings: n.saveSettings, Logger: n.log,
+		Position: n.position, Settings: n.saveSettings, TrackSlots: n.cfg.ClusterEnabled.Get(), Logger: n.log,
 	})
 	return persist.RemoveTemporary(n.disk, dir, func(pid int) bool {
 		return !errors.Is(syscall.Kill(pid, 0), syscall.ESRCH)

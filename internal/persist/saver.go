@@ -15,6 +15,7 @@ import (
 	"github.com/redwingdb/redwing/internal/clock"
 	"github.com/redwingdb/redwing/internal/disk"
 	"github.com/redwingdb/redwing/internal/engine"
+	"github.com/redwingdb/redwing/internal/slots"
 )
 
 var (
@@ -55,8 +56,10 @@ type SaverOptions struct {
 	// NoPosition.
 	Position func() (Position, error)
 	Settings func() SaveSettings
-	Clock    clock.Clock
-	Logger   *zap.Logger
+	// TrackSlots enables MayHaveKeysOf. It adds a pass over all slots to each snapshot point.
+	TrackSlots bool
+	Clock      clock.Clock
+	Logger     *zap.Logger
 }
 
 // Saver saves the RDB file of a node. Lock order: data shards -> Saver.mu.
@@ -86,6 +89,8 @@ type Saver struct {
 		begun, written, failed int64
 		failure                error // of that one
 		last                   bool  // the save of a shutdown is running
+		// occupied are the slots with keys in the file, or in a save that has begun since.
+		occupied slots.Set
 	}
 }
 
@@ -325,7 +330,35 @@ func (s *Saver) DeniesWrites() bool {
 }
 
 // FileLoaded must be called when the keyspace has been loaded from the file.
-func (s *Saver) FileLoaded() { s.saved.Store(s.o.Keyspace.Changes()) }
+func (s *Saver) FileLoaded() {
+	s.saved.Store(s.o.Keyspace.Changes())
+	s.noteOccupied()
+}
+
+// noteOccupied adds the slots that have keys, staged or not, to those of the file, and returns them.
+// REQUIRES: the keyspace does not change.
+func (s *Saver) noteOccupied() (occupied slots.Set) {
+	if !s.o.TrackSlots {
+		return occupied
+	}
+	for slot := range slots.Slot(slots.Count) {
+		if s.o.Keyspace.SlotKeys(slot)+s.o.Keyspace.SlotStaged(slot) > 0 {
+			occupied.Add(slot)
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.mu.occupied.Union(&occupied)
+	return occupied
+}
+
+// MayHaveKeysOf reports whether the file, or a running save, may have keys of a slot of set.
+// REQUIRES: SaverOptions.TrackSlots.
+func (s *Saver) MayHaveKeysOf(set *slots.Set) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.mu.occupied.Intersects(set)
+}
 
 // Path returns the path of the RDB file.
 func (s *Saver) Path() string { return s.o.Path }
@@ -373,12 +406,13 @@ func (s *Saver) write(ctx context.Context) (err error) {
 	position, changes := NoPosition, int64(0)
 	var failed error
 	var libraries [][]byte
+	var occupied slots.Set
 	snap, err := ks.Snapshot(engine.SnapshotOptions{
 		DB: -1, DelayWrites: true,
 		AtPoint: func() {
 			position, failed = s.o.Position()
 			libraries = s.o.Libraries.Libraries()
-			changes = ks.Changes()
+			changes, occupied = ks.Changes(), s.noteOccupied()
 		},
 		Staged: func() bool { return position.Stages != "" },
 	})
@@ -407,7 +441,7 @@ func (s *Saver) write(ctx context.Context) (err error) {
 	s.failing.Store(false)
 	s.mu.Lock()
 	s.mu.policy.succeeded(s.now())
-	s.mu.written = number
+	s.mu.written, s.mu.occupied = number, occupied
 	s.mu.Unlock()
 	s.log.Info("saved", zap.String("path", s.o.Path), zap.Int64("keys", wrote.Keys), zap.Int64("bytes", wrote.Bytes))
 	return nil

@@ -347,3 +347,33 @@ func TestMoveCopiesFunctionLibraries(t *testing.T) {
 		t.Errorf("FCALL on a moved slot: %s", got)
 	}
 }
+
+// The mark IMPORTING protects all keys of a slot, so it must wait until the file has no outdated ones.
+func TestCrashAfterImportOfLeftSlot(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it takes more than 3 s")
+	}
+	m := newMoving(t)
+	m.source.fill("b", 10, 10)
+	m.source.must("SAVE")
+	// A directory in the place of the temporary file fails every save.
+	blocker := filepath.Join(m.source.Dir, fmt.Sprintf("temp-%d.rdb", m.source.PID()))
+	if err := os.MkdirAll(filepath.Join(blocker, "entry"), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	m.begin()
+	m.source.awaitKeys(0)
+	m.target.await("OK", "FLUSHALL")
+	importing := []any{"CLUSTER", "SETSLOT", movingSlot, "IMPORTING", m.target.id()}
+	if _, err := m.source.ask(importing...); err == nil || !strings.Contains(err.Error(), "outdated keys") {
+		t.Errorf("SETSLOT IMPORTING without a save: %v", err)
+	}
+	m.source.Kill()
+	if err := os.RemoveAll(blocker); err != nil {
+		t.Fatal(err)
+	}
+	m.source.Start()
+	m.source.await("OK", importing...)
+	nodes{m.source}.killAndStart()
+	m.source.awaitKeys(0)
+}
