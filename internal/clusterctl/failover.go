@@ -110,6 +110,13 @@ func (s Step) takeOver(ctx context.Context, c *Conns) error {
 	if me.Primary != s.TargetID {
 		return fmt.Errorf("%w: %s follows another primary now", ErrStalePlan, s.Node)
 	}
+	// A node that has just started suspects its primary for a moment. If that lasts, its refusal says what to do.
+	if _, err := c.settled(ctx, func() (bool, error) {
+		st, err := c.State(ctx, s.Node)
+		return err == nil && (st.Node(s.TargetID) == nil || !st.Node(s.TargetID).Failed()), err
+	}); err != nil {
+		return err
+	}
 	if _, err := c.Do(ctx, s.Node, "CLUSTER", "FAILOVER"); err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redwingdb/redwing/internal/bus"
+	"github.com/redwingdb/redwing/internal/clock"
 	"github.com/redwingdb/redwing/internal/topology"
 )
 
@@ -123,10 +124,16 @@ func (d *Driver) learnLeader(to topology.NodeID, r downReply) {
 }
 
 // askDownNodes asks the leader which nodes are down, twice per NodeTimeout, unless its heartbeats tell.
+// Until the first answer it asks at every beat: Send drops a request while the bus connects, and a Leaderless
+// node suspects all primaries.
 func (d *Driver) askDownNodes(v *topology.View, voters []topology.NodeID) {
 	d.mu.Lock()
 	now := d.o.Mono()
-	due := d.mu.leader == nil && now-max(d.mu.downAskedAt, d.leaderSeenAt.Load()) >= d.mu.timing.NodeTimeout/2
+	seenAt, every := d.leaderSeenAt.Load(), d.mu.timing.NodeTimeout/2
+	if seenAt == 0 {
+		every = min(every, int64(clock.Beat)/2)
+	}
+	due := d.mu.leader == nil && now-max(d.mu.downAskedAt, seenAt) >= every
 	if due {
 		d.mu.downAskedAt = now
 	}

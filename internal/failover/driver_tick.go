@@ -62,6 +62,9 @@ func (d *Driver) untilNextTickLocked(now int64) time.Duration {
 		return min(soon(h.NextAt()), soon(now-unanswered+doubtAfter))
 	}
 	next := min(now+int64(idleTick), h.NextAt())
+	if d.leaderSeenAt.Load() == 0 { // see askDownNodes
+		next = min(next, now+int64(clock.Beat)/2)
+	}
 	if l != nil {
 		next = min(next, l.NextAt(now))
 	}

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -314,4 +315,20 @@ func (l *plannedLoad) awaitProgress() {
 		}
 		return nil
 	})
+}
+
+// A node without a vote gets no heartbeats, and its first question to the leader finds no connection. Until
+// it has an answer it suspects all primaries, and refuses CLUSTER FAILOVER.
+func TestFailoverAfterRestartOfReplica(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it takes more than 3 s")
+	}
+	cluster := start(t, 4, "--cluster-node-timeout", "600000")
+	cluster.create(t, 1)
+	voters := cluster.voters(cluster[0])
+	replica := cluster[slices.IndexFunc(cluster, func(p *process) bool { return !slices.Contains(voters, p) })]
+	replica.Kill()
+	replica.Start()
+	realnode.Eventually(t, time.Minute, func() error { return linkedReplica(replica) })
+	clusterctl(t, cluster[0], "failover", "--yes", replica.Addr)
 }
