@@ -173,6 +173,7 @@ func (pc *primaryConn) beginLoad(res *loadResult, p persist.Position) error {
 		return err
 	}
 	r.mu.data.dirty, r.mu.data.mayResume = true, false
+	r.mu.data.linkedTerm = 0 // the new data may be those of another shard, whose term is lower
 	pc.l.loadAt.Store(r.o.Clock.Now().Unix())
 	r.loading.Store(true)
 	r.mu.Unlock()

@@ -340,6 +340,24 @@ func TestClusterMark(t *testing.T) {
 	}
 }
 
+// A replica that moves to a shard with a lower term reports that term as linked. With the term of its
+// former shard, an election would take it for a copy that has never followed the primary.
+func TestReplicaMovesToOlderShard(t *testing.T) {
+	r := startNode(t, nodeOptions{cluster: true, id: "r"})
+	for _, identity := range []Identity{{Cluster: "c1", Shard: "s1", Term: 9, Run: "run-1"}, {Cluster: "c1", Shard: "s2", Term: 4, Run: "run-2"}} {
+		p := startNode(t, nodeOptions{cluster: true, id: identity.Shard})
+		p.setIdentity(identity)
+		p.do("SET", "shard", identity.Shard)
+		to := p.target()
+		to.Identity = identity
+		r.rep.Follow(to)
+		eventually(t, "linked in the term of "+identity.Shard, func() bool {
+			got := r.rep.Progress()
+			return got.Term == identity.Term && got.Linked == identity.Term
+		})
+	}
+}
+
 // A failover of a cluster shard: the term increases, the other replica continues from the backlog,
 // and a full sync drops what the old primary has written alone.
 func TestClusterFailover(t *testing.T) {
