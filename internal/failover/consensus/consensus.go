@@ -433,14 +433,17 @@ func (c *Consensus) ElectedAt() int64 {
 	return 0
 }
 
-// Voters returns the voters of this node's raft configuration, or else of the View.
+// Voters returns the voters of this node's raft configuration, or those of the View if that is newer than
+// raft's log. The log of a former voter is old from the start of its raft until a leader has added it
+// again, which may never happen.
 func (c *Consensus) Voters() []topology.NodeID {
-	if m := c.member(); m != nil {
+	view := c.View()
+	if m := c.member(); m != nil && m.raft.LastIndex() >= view.Index {
 		if f := m.raft.GetConfiguration(); f.Error() == nil {
 			if v := votersOf(f.Configuration()); len(v) > 0 {
 				return v
 			}
 		}
 	}
-	return c.View().Voters()
+	return view.Voters()
 }

@@ -28,6 +28,19 @@ func awaitVoters(t *testing.T, at *node, want ...*node) {
 	eventually(t, 30*time.Second, "the wanted voters", func() bool { return slices.Equal(at.c.View().Voters(), ids) })
 }
 
+// pinVoters pins nodes, and waits until they are the voters in the View of via.
+func pinVoters(t *testing.T, via *node, nodes []*node) {
+	t.Helper()
+	var e topology.PinVoters
+	for _, n := range nodes {
+		e.Nodes = append(e.Nodes, n.id())
+	}
+	if _, err := via.c.Propose(within(t, 30*time.Second), e); err != nil {
+		t.Fatal(err)
+	}
+	awaitVoters(t, via, nodes...)
+}
+
 // TestResign: another node gets the vote of a follower that shuts down, and then that of the leader.
 func TestResign(t *testing.T) {
 	t.Parallel()
@@ -73,22 +86,11 @@ func TestOnlyPrimaryOutlivesReplicas(t *testing.T) {
 func TestAllVotersReplaced(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 7)
-	pin := func(nodes []*node) {
-		t.Helper()
-		var e topology.PinVoters
-		for _, n := range nodes {
-			e.Nodes = append(e.Nodes, n.id())
-		}
-		if _, err := nodes[0].c.Propose(within(t, 30*time.Second), e); err != nil {
-			t.Fatal(err)
-		}
-		awaitVoters(t, nodes[0], nodes...)
-	}
-	pin(nodes[:3])
+	pinVoters(t, nodes[0], nodes[:3])
 	settled(t, nodes, 7)
 	absent := nodes[6]
 	absent.shutdown()
-	pin(nodes[3:6])
+	pinVoters(t, nodes[3], nodes[3:6])
 	settled(t, nodes[:6], 7)
 	absent.boot(absent.addr)
 	awaitVoters(t, absent, nodes[3:6]...)
@@ -109,5 +111,23 @@ func TestFormerVoterRemembers(t *testing.T) {
 	}
 	if now, _ := former.c.statusOf(former.id(), false); now.Term < before.Term || now.Last < before.Last {
 		t.Errorf("%+v, and before its removal %+v", now, before)
+	}
+}
+
+// TestFormerVoterKnowsCurrentVoters: a leader starts raft at a former voter, and fails before it adds that node.
+// The node must go on asking the current voters for its lease, not those of its old log.
+func TestFormerVoterKnowsCurrentVoters(t *testing.T) {
+	t.Parallel()
+	nodes := cluster(t, 6, func(o *Options) { patient(o); o.leaderlessAfter = time.Hour })
+	former := nodes[0]
+	status, _ := former.c.statusOf(former.id(), false)
+	pinVoters(t, former, nodes[1:4])
+	eventually(t, 30*time.Second, "the end of its raft", func() bool { return !former.c.IsMember() })
+	pinVoters(t, former, nodes[3:])
+	if _, err := former.c.onStartRaft(bus.Peer{}, raftIDCall{status.RaftID}); err != nil {
+		t.Fatal(err)
+	}
+	if got, want := former.c.Voters(), former.c.View().Voters(); !slices.Equal(got, want) {
+		t.Errorf("voters %v, want %v", got, want)
 	}
 }
