@@ -92,6 +92,7 @@ type Driver struct {
 	down         atomic.Pointer[map[topology.NodeID]bool]
 	leaderHint   atomic.Pointer[topology.NodeID] // the leader that another node has named
 	leaderSeenAt atomic.Int64                    // when a leader last answered, or this node led
+	electedAt    atomic.Int64                    // when the View last named a new leader
 	alarm        *quiet.Alarm                    // of Run
 	callSem      chan struct{}                   // one token a call in flight
 
@@ -116,6 +117,7 @@ type Driver struct {
 		detector       *Detector
 		leader         *Leader
 		leadProposed   uint64 // the raft term whose Lead is being committed; 0: none
+		leadTerm       uint64 // of the newest View
 		suspended      int64
 		handingOver    bool  // a handover is under way here
 		downAskedAt    int64 // when the leader was last asked for the nodes that are down
@@ -309,6 +311,10 @@ func (d *Driver) wake() { d.alarm.Wake() }
 // now and not at the next tick.
 func (d *Driver) followView(v *topology.View) {
 	d.mu.Lock()
+	if v.LeadTerm != d.mu.leadTerm {
+		d.mu.leadTerm = v.LeadTerm
+		d.electedAt.Store(d.o.Mono())
+	}
 	if d.mu.holder != nil && membershipOf(v) == d.mu.cluster {
 		d.mu.holder.SetView(d.o.Mono(), v)
 		d.publishLocked()

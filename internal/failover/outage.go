@@ -90,7 +90,8 @@ const leaderlessAfter = 2 * time.Second
 
 // Leaderless reports whether no leader of the topology log has answered this node for
 // longer than an election takes. Then, as far as this node can tell, no majority of the voters
-// answers: leases end, and no shard is served.
+// answers: leases end, and no shard is served. A Lead entry counts as an answer: a node without a
+// vote asks only once per idle tick, and its last two requests may have gone to the old leader.
 func (d *Driver) Leaderless() bool {
-	return time.Duration(d.o.Mono()-d.leaderSeenAt.Load()) > leaderlessAfter+d.o.NodeTimeout()/2
+	return time.Duration(d.o.Mono()-max(d.leaderSeenAt.Load(), d.electedAt.Load())) > leaderlessAfter+d.o.NodeTimeout()/2
 }

@@ -2,6 +2,7 @@ package failover
 
 import (
 	"testing"
+	"time"
 
 	"github.com/redwingdb/redwing/internal/slots"
 	"github.com/redwingdb/redwing/internal/topology"
@@ -68,4 +69,28 @@ func TestOutage(t *testing.T) {
 	is(13, testID(0))
 	promote(testID(1), "0000000000000001")
 	is(0, testID(0))
+}
+
+// TestElectionEndsLeaderless: a node that learns of a new leader from the View has not asked that leader yet,
+// and must not report all primaries as failing meanwhile.
+func TestElectionEndsLeaderless(t *testing.T) {
+	p := &peer{c: &cluster{t: t}}
+	p.c.mu.view = topology.NewView()
+	now := int64(time.Hour)
+	d, err := New(Options{Self: testID(0), Log: p, Transport: p.bus, Local: p, Mono: func() int64 { return now }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer d.alarm.Close()
+	for i, step := range []struct {
+		leadTerm uint64
+		want     bool
+	}{{0, true}, {1, false}, {1, true}, {2, false}} {
+		now += int64(time.Hour)
+		v := topology.NewView()
+		v.LeadTerm = step.leadTerm
+		if d.followView(v); d.Leaderless() != step.want {
+			t.Errorf("step %d: leaderless is not %v", i, step.want)
+		}
+	}
 }
