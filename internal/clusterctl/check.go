@@ -66,11 +66,7 @@ func Check(ctx context.Context, c *Conns, seed string) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	st, err := c.State(ctx, seed)
-	if err != nil {
-		return nil, err
-	}
-	info, err := c.Fields(ctx, seed, "CLUSTER", "INFO")
+	st, info, err := c.stateAndInfo(ctx, seed)
 	if err != nil {
 		return nil, err
 	}

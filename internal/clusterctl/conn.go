@@ -209,6 +209,16 @@ func (c *Conns) Text(ctx context.Context, addr string, args ...any) (string, err
 	return s, nil
 }
 
+// stateAndInfo is State, and the fields of CLUSTER INFO of the same node.
+func (c *Conns) stateAndInfo(ctx context.Context, addr string) (*State, map[string]string, error) {
+	st, err := c.State(ctx, addr)
+	if err != nil {
+		return nil, nil, err
+	}
+	info, err := c.Fields(ctx, addr, "CLUSTER", "INFO")
+	return st, info, err
+}
+
 // State reads the cluster as the node at addr sees it.
 func (c *Conns) State(ctx context.Context, addr string) (*State, error) {
 	if _, _, err := splitAddr(addr); err != nil {

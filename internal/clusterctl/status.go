@@ -92,11 +92,7 @@ type Status struct {
 
 // ReadStatus reads the topology from the node at seed, and the figures of each member.
 func ReadStatus(ctx context.Context, c *Conns, seed string) (*Status, error) {
-	st, err := c.State(ctx, seed)
-	if err != nil {
-		return nil, err
-	}
-	info, err := c.Fields(ctx, seed, "CLUSTER", "INFO")
+	st, info, err := c.stateAndInfo(ctx, seed)
 	if err != nil {
 		return nil, err
 	}

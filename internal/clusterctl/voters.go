@@ -18,11 +18,7 @@ func votersIn(info map[string]string) (voters, pinned []string) {
 // PlanPinVoters makes the plan after which exactly the named nodes are pinned as voters. Without
 // names, the cluster chooses all voters again.
 func PlanPinVoters(ctx context.Context, c *Conns, seed string, names []string) (*Plan, error) {
-	st, err := c.State(ctx, seed)
-	if err != nil {
-		return nil, err
-	}
-	info, err := c.Fields(ctx, seed, "CLUSTER", "INFO")
+	st, info, err := c.stateAndInfo(ctx, seed)
 	if err != nil {
 		return nil, err
 	}
@@ -62,11 +58,7 @@ func (s Step) pinVoters(ctx context.Context, c *Conns) error {
 		return err
 	}
 	return waitFor(ctx, c.o.Timeout, func() (bool, string, error) {
-		st, err := c.State(ctx, s.Node)
-		if err != nil {
-			return false, err.Error(), nil
-		}
-		info, err := c.Fields(ctx, s.Node, "CLUSTER", "INFO")
+		st, info, err := c.stateAndInfo(ctx, s.Node)
 		if err != nil {
 			return false, err.Error(), nil
 		}
