@@ -12,6 +12,7 @@ func newVoters(g *global) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "voters",
 		Short: "Choose the nodes that decide about failovers",
+		Long:  "Chooses the nodes that decide about failovers. clusterctl status lists them.",
 		Args:  noCommand,
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
