@@ -91,8 +91,12 @@ func TestEvictionPrecedesRead(t *testing.T) {
 	c := dialScripts(t, port)
 	c.mustRun("config", "set", "maxmemory", strconv.Itoa(c.usedMemory()+500_000))
 	c.mustRun("setex", "volatile", "10000", "v")
-	c.mustRun("setbit", "big", "8000000", "0")
-	if got := c.do("get", "volatile"); got != nil {
+	// One packet, so that eviction in the background cannot come between the two.
+	if _, err := fmt.Fprint(c.nc, "setbit big 8000000 0\r\nget volatile\r\n"); err != nil {
+		t.Fatal(err)
+	}
+	c.reply()
+	if got := c.reply(); got != nil {
 		t.Errorf("the key has %v", got)
 	}
 }

@@ -97,6 +97,8 @@ func TestReplicasReplacedByNewNodes(t *testing.T) {
 	sideBySide(t)
 	n := start(t, 6)
 	n.create(t, 1)
+	clusterctl(t, n[0], "failover", "--yes", n[5].Addr) // now most of the five oldest nodes are replicas
+	n[2], n[5] = n[5], n[2]
 	for i, p := range n[3:] {
 		p.Kill()
 		if err := os.RemoveAll(filepath.Join(p.Dir, "cluster")); err != nil {

@@ -70,6 +70,18 @@ func TestStreamEffects(t *testing.T) {
 	}
 }
 
+// TestEffectsOfTrimWithGap: an approximate trim with ACKED deletes one entry of the second node.
+func TestEffectsOfTrimWithGap(t *testing.T) {
+	var seq [][]string
+	for i := 1; i <= 105; i++ {
+		seq = append(seq, []string{"XADD", "s", strconv.Itoa(i) + "-1", "f", "v"})
+	}
+	for _, line := range []string{"XGROUP CREATE s g 0", "XREADGROUP GROUP g c STREAMS s >", "XACK s g 103-1", "XTRIM s MAXLEN ~ 1 ACKED"} {
+		seq = append(seq, strings.Fields(line))
+	}
+	newEffects(t).replays("trim with a gap", 0, seq)
+}
+
 // replays reports whether the effects of seq give the same data. If not, it fails the test with the
 // shortest such sequence.
 func (e *effects) replays(name string, seed uint64, seq [][]string) bool {
