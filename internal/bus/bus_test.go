@@ -25,7 +25,7 @@ const cluster = "c1"
 // droppedBy returns how many connections and frames were dropped for one reason.
 func droppedBy(b *Bus, r Reason) int64 { return b.Dropped()[r.String()] }
 
-// lastHeard returns the time of the last byte from the newest run of a node.
+// lastHeard returns the time of the last byte from a node.
 func lastHeard(b *Bus, node string) int64 {
 	_, at := b.Heard(node)
 	return at
@@ -496,6 +496,29 @@ func (p *proxy) thaw() {
 	default:
 		close(p.mu.frozen)
 	}
+}
+
+// A hello of a run that has ended arrives after the next run has connected. The next run stays the one
+// that is heard, without a new handshake.
+func TestLateHandshakeOfAnOldRun(t *testing.T) {
+	res := &table{}
+	a := start(t, res, member("a"), "")
+	old := member("b")
+	old.Run = "old"
+	late := start(t, res, old, "")
+	b := start(t, res, member("b"), "")
+	a.HandleRPC(1, func(Peer, []byte) ([]byte, error) { return nil, nil })
+	heard := func(from *Bus) func() bool {
+		return func() bool {
+			_, err := from.Call(within(t, 5*time.Second), "a", 1, nil)
+			run, _ := a.Heard("b")
+			return err == nil && run == from.Identity().Run
+		}
+	}
+	eventually(t, "the next run is heard", heard(b))
+	eventually(t, "the old run is heard", heard(late))
+	late.Close()
+	eventually(t, "the next run is heard again", heard(b))
 }
 
 // TestIdentityChange: connections of the old identity are closed.

@@ -33,7 +33,7 @@ func (c *conn) Read(p []byte) (int, error) {
 	if n > 0 {
 		now := clock.Mono()
 		c.bus.received.Add(1)
-		c.run.heard.Store(now)
+		c.run.noteHeard(now)
 		c.readAt.Store(now)
 	}
 	return n, err

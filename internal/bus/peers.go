@@ -14,19 +14,28 @@ const maxPeers = 4096
 // peerRun is one run of a peer.
 type peerRun struct {
 	run   string
+	of    *peer        // nil: the node is not a member
 	heard atomic.Int64 // clock.Mono of the last byte
 	// pingedAt is when it last sent a ping.
 	pingedAt atomic.Int64
 }
 
-func (r *peerRun) noteHeard() { r.heard.Store(clock.Mono()) }
+// noteHeard records that bytes have come, and makes r the current run of its peer. The order of handshakes
+// does not say which run lives: the hello of a process that has ended can be delayed past that of its
+// successor.
+func (r *peerRun) noteHeard(now int64) {
+	r.heard.Store(now)
+	if r.of != nil && r.of.lastRun.Load() != r {
+		r.of.lastRun.Store(r)
+	}
+}
 
 // peer is what the bus remembers of another node.
 type peer struct {
-	node      string
-	newestRun atomic.Pointer[peerRun]
-	refused   atomic.Bool // connection lost, and new ones refused
-	mu        struct {
+	node    string
+	lastRun atomic.Pointer[peerRun] // the one that was heard last
+	refused atomic.Bool             // connection lost, and new ones refused
+	mu      struct {
 		sync.Mutex
 		addr   string      // last address that it has announced
 		client *callClient // nil until first needed
@@ -40,12 +49,11 @@ func (p *peer) connected(run, addr string) *peerRun {
 	if addr != "" {
 		p.mu.addr = addr
 	}
-	r := p.newestRun.Load()
+	r := p.lastRun.Load()
 	if r == nil || r.run != run {
-		r = &peerRun{run: run}
-		p.newestRun.Store(r)
+		r = &peerRun{run: run, of: p}
 	}
-	r.noteHeard()
+	r.noteHeard(clock.Mono())
 	return r
 }
 
@@ -97,7 +105,7 @@ func (b *Bus) dropOldestLocked() {
 			continue
 		}
 		var heard int64
-		if r := p.newestRun.Load(); r != nil {
+		if r := p.lastRun.Load(); r != nil {
 			heard = r.heard.Load()
 		}
 		if victim == nil || heard < oldest {
@@ -115,11 +123,11 @@ func (b *Bus) findPeer(node string) *peer {
 	return b.mu.peers[node]
 }
 
-// Heard returns the newest known run of a node and the time (clock.Mono) of its last byte
+// Heard returns the run of a node that was heard last, and the time (clock.Mono) of its last byte
 // on any connection; 0: none came.
 func (b *Bus) Heard(node string) (run string, at int64) {
 	if p := b.findPeer(node); p != nil {
-		if r := p.newestRun.Load(); r != nil {
+		if r := p.lastRun.Load(); r != nil {
 			return r.run, r.heard.Load()
 		}
 	}

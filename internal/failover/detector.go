@@ -28,7 +28,7 @@ type heard struct {
 	incarnation uint64
 }
 
-// Contact is what the bus knows of a node: its newest run, the time of its last byte, and
+// Contact is what the bus knows of a node: the run that it heard last, the time of its last byte, and
 // whether it refuses connections.
 type Contact struct {
 	Run     topology.RunID
