@@ -380,6 +380,46 @@ func TestTargetDiesBetweenCommitAndAttach(t *testing.T) {
 	m.verify(t, c.log.newest.Load(), map[topology.ShardID][]*testNode{shardA: {a1, a2}, shardB: {b2}})
 }
 
+// Slots move on while the successor of their target still has them staged. A snapshot would lack their keys.
+func TestSourceAwaitsItsStage(t *testing.T) {
+	c, a1, a2, b1, b2 := newCluster(t)
+	committed, stuck := make(chan struct{}), make(chan struct{})
+	b1.tlog.gate = func(v *topology.View) {
+		if len(v.Moves) == 1 && v.Moves[0].State == topology.MoveCommitted {
+			close(committed)
+			<-stuck
+		}
+	}
+	m := load(t, a1, 3000)
+	there, err := a1.mover.Begin(context.Background(), shardA, shardB, lowSlots(8000), topology.Waivers{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	<-committed
+	go func() {
+		<-b1.ended
+		close(stuck)
+	}()
+	b2.draining.Store(true)
+	c.failover(shardB, b1, b2)
+	c.settled(t, there, topology.MoveCommitted, a1, b2)
+	back, err := b2.mover.Begin(context.Background(), shardB, shardA, lowSlots(8000), topology.Waivers{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "the successor knows the job", func() bool { return b2.tlog.View().Move(back) != nil })
+	b2.mover.reconcile(context.Background(), b2.tlog.View())
+	b2.mover.mu.Lock()
+	started := len(b2.mover.mu.sources) > 0 || !c.move(back).IsOpen()
+	b2.mover.mu.Unlock()
+	if started {
+		t.Error("the job has begun before its slots were attached")
+	}
+	b2.draining.Store(false)
+	c.settled(t, back, topology.MoveCommitted, a1, b2)
+	m.verify(t, c.log.newest.Load(), map[topology.ShardID][]*testNode{shardA: {a1, a2}, shardB: {b2}})
+}
+
 func TestSourceDiesMidway(t *testing.T) {
 	c, a1, a2, b1, b2 := newCluster(t)
 	m := load(t, a1, 5000)

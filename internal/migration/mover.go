@@ -166,11 +166,18 @@ func (m *Mover) spawnLocked(f func(ctx context.Context)) bool {
 // primaries have left. It returns what sweep does.
 func (m *Mover) reconcile(ctx context.Context, v *topology.View) (again time.Duration) {
 	again = m.sweep(v)
+	if own := v.ShardOf(m.o.Self); own == nil || m.o.DataTerm() < own.Term {
+		return again // the stream of the former primary may still bring writes and stages
+	}
+	var staged slots.Set // a snapshot would lack their keys
+	for _, st := range m.o.Staging.all() {
+		staged.Union(&st.slots)
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for i := range v.Moves {
 		mv := &v.Moves[i]
-		if !mv.IsOpen() || m.mu.sources[mv.Job] != nil || !m.primaryOf(v, mv.Source) {
+		if !mv.IsOpen() || m.mu.sources[mv.Job] != nil || !m.primaryOf(v, mv.Source) || mv.Slots.Intersects(&staged) {
 			continue
 		}
 		s := newSource(m, mv)
