@@ -123,10 +123,11 @@ func (e *election) lacksWrites(c *copyState) bool {
 }
 
 // setVoid reports whether every live run of the in-sync set has turned out to lack confirmed writes.
-// A run that starts from an old copy of its node's folder keeps the node's place in the set.
+// A run that starts from an old copy of its node's folder keeps the node's place in the set, and so
+// does one that has declined its promotion.
 func (e *election) setVoid() bool {
 	return e.rule.inSyncOnly && !e.rule.inSyncLost && e.rule.version2 && !slices.ContainsFunc(e.copies, func(c copyState) bool {
-		return c.inSync && (c.report == nil || !e.lacksWrites(&c))
+		return c.inSync && (c.report == nil || c.report.Progress.Term != 0 && !e.lacksWrites(&c))
 	})
 }
 
@@ -137,7 +138,7 @@ func (e *election) classOf(c *copyState, outsiders bool) class {
 	switch {
 	case p.FullSync, e.rule.inSyncOnly && !c.inSync && !outsiders:
 		return classNone
-	case c.node.ID == s.Primary && c.node.Run == s.PrimaryRun:
+	case c.node.ID == s.Primary && c.node.Run == s.PrimaryRun && p.Term != 0:
 		return classCurrent // it has released its lease and is alive
 	case p.Term == 0, outsiders, e.rule.inSyncOnly && e.lacksWrites(c):
 		return classUnproven

@@ -46,6 +46,8 @@ func (d *Driver) renew(v *topology.View, voters []topology.NodeID, a *Renewal, r
 			d.sendRenewal(to, a, body)
 		}
 	case r != nil:
+		stated := *r // the Holder keeps r
+		stated.Watermark, r = d.o.Local.Progress().Watermark, &stated
 		for _, to := range d.leaders(v, voters, true) {
 			if to == d.o.Self {
 				d.releaseAcknowledged(d.acceptRelease(to, *r))
@@ -221,6 +223,21 @@ func (d *Driver) release(r Released) bool {
 	d.mu.Unlock()
 	d.wake()
 	return ok
+}
+
+// Decline is Holder.Decline.
+func (d *Driver) Decline(term uint64) bool {
+	v := d.o.Log.View()
+	d.mu.Lock()
+	declined := true
+	if h := d.mu.holder; h != nil {
+		h.SetView(d.o.Mono(), v)
+		declined = h.Decline(d.o.Mono(), term)
+	}
+	d.publishLocked()
+	d.mu.Unlock()
+	d.wake()
+	return declined
 }
 
 // awaitTerm waits until the View has the shard in a later term.

@@ -139,7 +139,13 @@ func (d *Driver) report(shard topology.ShardID) Report {
 	if s := d.o.Log.View().ShardByID(shard); s != nil {
 		d.reportAsked.Store(&shardTermAt{shardTerm{shard, s.Term}, d.o.Mono()})
 	}
-	return Report{Node: d.o.Self, Run: d.o.Local.Run(), Shard: shard, Progress: d.o.Local.Progress()}
+	p := d.o.Local.Progress()
+	d.mu.Lock()
+	if d.mu.holder != nil {
+		p = d.mu.holder.Reported(p)
+	}
+	d.mu.Unlock()
+	return Report{Node: d.o.Self, Run: d.o.Local.Run(), Shard: shard, Progress: p}
 }
 
 // propose commits a decision. If the outcome is unknown, it reports that after a pause.

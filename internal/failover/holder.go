@@ -32,6 +32,7 @@ type Holder struct {
 	nextSend     int64
 	retry        int64  // the pause after a renewal that is not answered
 	askedAt      int64  // when the first renewal was sent that did not extend the lease yet; 0: none
+	declinedIn   uint64 // the term whose promotion this run has declined; 0: none, or it has been a replica since
 	index        uint64 // of the newest View seen
 	seq          uint64
 	sent         [maxSentRenewals]sentRenewal // by seq modulo maxSentRenewals
@@ -62,7 +63,15 @@ type Released struct {
 	Report *Report `json:"report,omitempty"`
 	// Leaving: the process is about to end, so it can't be promoted itself.
 	Leaving bool `json:"leaving,omitempty"`
+	// Declined: the run has never served in this term, and has no data (Holder.Decline).
+	Declined bool `json:"declined,omitempty"`
+	// Watermark is Progress.Watermark, which Driver adds. After a Release the leader does not wait for
+	// what the voters have heard.
+	Watermark *Watermark `json:"watermark,omitempty"`
 }
+
+// planned reports whether the primary stays, with all data, until another copy has them.
+func (r *Released) planned() bool { return !r.Leaving && !r.Declined }
 
 // Renewal asks a voter to extend a lease.
 type Renewal struct {
@@ -93,6 +102,8 @@ func (h *Holder) SetView(now int64, v *topology.View) {
 	var term uint64
 	if s := v.ShardOf(h.self); s != nil && s.Primary == h.self && s.PrimaryRun == h.run {
 		shard, term = s.ID, s.Term
+	} else {
+		h.declinedIn = 0
 	}
 	if shard == h.shard && term == h.term {
 		return
@@ -193,6 +204,32 @@ func (h *Holder) Release(now int64, r Released) bool {
 	r.Run = h.run
 	h.released, h.nextSend = &r, now
 	return true
+}
+
+// Decline is called instead of taking over term if this run has dropped its data for a full sync that
+// did not end. It reports whether the run must not take over.
+//
+// The leader chose the run by a report from before the drop, and the other copies would now replace
+// their data by none. So the run releases the shard, and stands in the next election as an empty copy. If
+// it is promoted again, it takes over.
+func (h *Holder) Decline(now int64, term uint64) bool {
+	switch {
+	case h.term != term || h.declinedIn == term:
+	case h.declinedIn != 0:
+		return false
+	default:
+		h.declinedIn = term
+		h.Release(now, Released{Shard: h.shard, Term: term, Declined: true})
+	}
+	return true
+}
+
+// Reported returns what this run reports to the leader if its data are at p.
+func (h *Holder) Reported(p Progress) Progress {
+	if h.released != nil && h.released.Declined {
+		return Progress{NoKeys: true, LinkAgeNanos: clock.Never}
+	}
+	return p
 }
 
 // Void ends the lease and ignores the renewals in flight. It is called when the clock can't

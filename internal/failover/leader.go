@@ -316,6 +316,9 @@ func (l *Leader) Release(now int64, from topology.NodeID, r Released) []Action {
 	m := l.machine(s)
 	if m.release == nil {
 		m.release = &r
+		if w := r.Watermark; w != nil && w.Term == s.Term {
+			m.heard.Watermark = w
+		}
 	}
 	return l.finish(now, l.step(now, s))
 }

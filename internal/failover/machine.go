@@ -121,7 +121,7 @@ func (m *machine) step(now int64, t *Timing, f *facts) (out []Action) {
 		return m.stepForced(now, t, f)
 	case m.release != nil:
 		m.cause = "released"
-		if !m.release.Leaving {
+		if m.release.planned() && !f.restarted { // only PromoteAuto may name a copy outside a lost in-sync set
 			mode = topology.PromoteGraceful
 		}
 	case f.restarted:
@@ -227,7 +227,7 @@ func (m *machine) decide(now int64, t *Timing, f *facts, mode topology.PromoteMo
 	waitedEnough := el.waited >= t.ReportWait
 	ready := pick.best != nil && len(pick.missing) == 0 && pick.barred == nil
 	askEvery := 2 * t.Heartbeat
-	if m.release != nil && !m.release.Leaving {
+	if m.release != nil && m.release.planned() {
 		// The primary is alive and has all data. It goes on in a new term only if no
 		// replica catches up in time.
 		if c := m.successor(f); c != nil {
@@ -293,6 +293,7 @@ func copiesToAsk(copies []copyState, absent bool) []topology.NodeID {
 func (m *machine) estimateLoss(t *Timing, f *facts, pick choice) int64 {
 	p := pick.best.report.Progress
 	switch {
+	case m.release != nil && m.release.Declined:
 	case m.release != nil:
 		return max(0, m.release.Offset-p.Offset)
 	case p.LinkedTerm == f.shard.Term && m.heard.Given:

@@ -484,3 +484,27 @@ func TestGiveUpOfLiveShard(t *testing.T) {
 		t.Error("no lease once the outcome is known")
 	}
 }
+
+// TestDecline: a run without its data declines a promotion once.
+func TestDecline(t *testing.T) {
+	h := NewHolder(testTiming(), testID(0), "run0")
+	dropped := Progress{Term: 1, Offset: 50, FullSync: true}
+	follow := func(term uint64) { h.SetView(0, holderView(term, "other", term)) }
+	declines := func(term uint64, want bool) {
+		t.Helper()
+		h.SetView(0, holderView(term, "run0", term))
+		for range 2 {
+			if got := h.Decline(0, term); got != want {
+				t.Fatalf("term %d: declined %v", term, got)
+			}
+		}
+		if _, r := h.Next(0); (r != nil && r.Declined) != want || (h.Reported(dropped).Term == 0) != want {
+			t.Fatalf("term %d: sends %+v, reports %+v", term, r, h.Reported(dropped))
+		}
+	}
+	follow(1)
+	declines(2, true)
+	declines(3, false) // the leader has found no other copy
+	follow(4)
+	declines(5, true)
+}

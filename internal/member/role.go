@@ -23,6 +23,7 @@ const (
 //
 //	not a member, or no cluster    a primary without a mark
 //	primary, this run              primary of (shard, term); serves once it has a lease
+//	the same, amid a full sync     none, if it declines (failover.Holder.Decline)
 //	primary, but an earlier run    none: only a Promote makes this run the primary
 //	otherwise                      replica of the shard's primary
 //
@@ -59,6 +60,10 @@ func identityOf(v *topology.View, s *topology.Shard) replication.Identity {
 
 func (c *Cluster) bePrimary(ctx context.Context, term uint64, identity replication.Identity) (taken bool) {
 	if c.primaryTerm.Load() == term && term != 0 {
+		return true
+	}
+	if m := c.member.Load(); term != 0 && c.data.Replication.StopFullSync() && m != nil && m.driver.Decline(term) {
+		c.log.Warn("promotion declined: the data were dropped for a full sync", zap.Uint64("term", term))
 		return true
 	}
 	ctx, cancel := context.WithTimeout(ctx, promoteTimeout)

@@ -4,10 +4,13 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/redwingdb/redwing/internal/commands/cluster"
 	"github.com/redwingdb/redwing/internal/disk"
+	"github.com/redwingdb/redwing/internal/slots"
 	"github.com/redwingdb/redwing/internal/topology"
 )
 
@@ -126,4 +129,38 @@ func TestDeletedKeysAreNoLoss(t *testing.T) {
 		t.Fatalf("%+v", l)
 	}
 	s.end()
+}
+
+// TestPromotionAmidAFullSync: a replica is promoted after it has begun to drop its data. It declines, and
+// the shard goes on with the data of its former primary.
+func TestPromotionAmidAFullSync(t *testing.T) {
+	p, r := serveMember(t, disk.OS{}, t.TempDir()), serveMember(t, disk.OS{}, t.TempDir())
+	p.awaitReply("CLUSTER ADDSLOTSRANGE 0 16383", "+OK")
+	p.awaitReply("SET k v", "+OK")
+	r.awaitReply("CLUSTER MEET 127.0.0.1 "+strconv.Itoa(p.port), "+OK")
+	r.awaitReply("CLUSTER REPLICATE "+string(p.n.cluster.Self()), "+OK")
+	r.await("the link", r.n.repl.LinkUp)
+
+	// The full sync stops in the middle of the drop, at a data shard that is locked.
+	mask := r.n.keyspace.Mask(slots.Of([]byte("k")))
+	r.n.keyspace.Lock(mask)
+	unlock := sync.OnceFunc(func() { r.n.keyspace.Unlock(mask) })
+	defer unlock()
+	p.is("OK", "DEBUG", "CHANGE-REPL-ID")
+	p.do("CLIENT", "KILL", "TYPE", "replica")
+	r.await("the drop", func() bool { return r.n.repl.Progress().FullSync })
+	// Clients get LOADING now. The order stands for a choice that the leader has made just before.
+	if err := r.n.cluster.Failover(t.Context(), cluster.FailoverForce); err != nil {
+		t.Fatal(err)
+	}
+	r.awaitLog("promotion declined")
+	unlock()
+	p.awaitView("the former primary again", func(v *topology.View) bool {
+		return v.ShardOf(p.n.cluster.Self()).Primary == p.n.cluster.Self() && v.LastFailover() != nil
+	})
+	p.awaitReply("EXISTS k", ":1")
+	r.await("a new link", r.n.repl.LinkUp)
+	r.is("1", "DBSIZE")
+	r.endNow()
+	p.endNow()
 }

@@ -353,6 +353,19 @@ func (r *Replication) Follow(t Target) {
 	r.startLinkLocked()
 }
 
+// StopFullSync ends a full sync and lets no other begin, so that the data stay as they are until
+// Promote or Follow is called. It reports whether they have been dropped.
+func (r *Replication) StopFullSync() (dropped bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.linkUp.Load() {
+		r.mu.upstream.target = nil // Promote drains the link, which does not connect again
+	} else {
+		r.stopLinkLocked()
+	}
+	return r.mu.data.dirty
+}
+
 // Promote makes this node a primary whose stream has the given identity. It waits until the old
 // stream is no longer applied. In a cluster all that has arrived of it is applied first, for at most
 // drainMax. Replicas of the old primary can continue with this node, since its

@@ -164,3 +164,31 @@ func TestFullDiskEndsTransfer(t *testing.T) {
 		t.Error("the next data set is to be kept on disk as well")
 	}
 }
+
+// StopFullSync tells a replica that is being promoted whether a full sync has taken its data.
+func TestStopFullSync(t *testing.T) {
+	t.Parallel()
+	p, whole, empty := startNode(t, nodeOptions{}), startNode(t, nodeOptions{}), startNode(t, nodeOptions{})
+	whole.rep.Follow(p.target())
+	eventually(t, "the link", whole.rep.LinkUp)
+	if whole.rep.StopFullSync() {
+		t.Error("a linked replica has dropped its data")
+	}
+
+	var b bytes.Buffer
+	w := rdb.NewWriter(&b, rdb.WriterOptions{})
+	w.Key(rdb.Key{Key: []byte("theirs"), Idle: -1, Freq: -1})
+	w.Bytes([]byte("v"))
+	if err := w.Close(); err != nil {
+		t.Fatal(err)
+	}
+	truncated := b.Bytes()[:b.Len()-9]
+	o := offer(t, append(fmt.Appendf(nil, "$%d\r\n", len(truncated)), truncated...))
+	empty.rep.Follow(Target{Host: "127.0.0.1", Port: o.port()})
+	eventually(t, "the drop", func() bool { return empty.rep.Progress().FullSync })
+	if !empty.rep.StopFullSync() {
+		t.Error("a replica amid a full sync has its data")
+	}
+	empty.rep.Follow(p.target())
+	eventually(t, "a new link", empty.rep.LinkUp)
+}
