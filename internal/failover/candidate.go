@@ -21,7 +21,7 @@ import (
 //     failover, which therefore waits for no dead node.
 //  3. Otherwise the shard waits for the missing copies (election.awaits), and names them.
 //
-// The evidence of what was acknowledged is the in-sync set, and the primary's Watermark.
+// The evidence of what was acknowledged is the in-sync set, and the Watermarks of the primary and the log.
 
 // Report is a copy's answer to AskReports.
 type Report struct {
@@ -113,14 +113,31 @@ func (e *election) watermark() *Watermark {
 	return w
 }
 
-// lacksWrites reports whether a copy is known to lack acknowledged writes. For a copy of the in-sync
-// set only confirmed writes count, and the folder of the primary also knows of unconfirmed ones.
-func (e *election) lacksWrites(c *copyState) bool {
-	if e.rule.inSyncOnly && e.shard.IsInSync(c.node.ID, c.node.Run) {
-		return c.report.Progress.lacks(e.heard)
+// logged returns the Watermark that the log has of the shard, or nil. It is the only one that covers keys
+// that a move has brought, and the writes of earlier terms until the primary has renewed its lease.
+func (e *election) logged() *Watermark {
+	w := e.shard.Watermark
+	if w == (topology.Watermark{}) {
+		return nil
 	}
-	return c.report.Progress.lacks(e.watermark())
+	return &Watermark{Position: Position{w.Term, w.Offset}, NoKeys: w.NoKeys}
 }
+
+// required returns the Watermark that c must have reached, or nil. For a copy of the in-sync
+// set only confirmed writes count, and the folder of the primary also knows of unconfirmed ones.
+func (e *election) required(c *copyState) *Watermark {
+	w := e.watermark()
+	if e.rule.inSyncOnly && e.shard.IsInSync(c.node.ID, c.node.Run) {
+		w = e.heard
+	}
+	if logged := e.logged(); logged != nil && (w == nil || w.Position.Compare(logged.Position) < 0) {
+		return logged
+	}
+	return w
+}
+
+// lacksWrites reports whether a copy is known to lack acknowledged writes.
+func (e *election) lacksWrites(c *copyState) bool { return c.report.Progress.lacks(e.required(c)) }
 
 // setVoid reports whether every live run of the in-sync set has turned out to lack confirmed writes.
 // A run that starts from an old copy of its node's folder keeps the node's place in the set, and so
@@ -250,7 +267,7 @@ func (e *election) loss(c *copyState) (empty, behind bool) {
 	if e.shard.Slots.Empty() {
 		return false, false
 	}
-	p, w := &c.report.Progress, e.watermark()
+	p, w := &c.report.Progress, cmp.Or(e.watermark(), e.logged())
 	behind = e.lacksWrites(c)
 	empty = p.empty(e.shard.Term) && (w == nil || !w.NoKeys && (behind || p.Term == 0))
 	return empty, behind && e.rule.version2

@@ -44,8 +44,9 @@ type machine struct {
 	cause           string
 	release         *Released
 	forced          *Forced
-	deposing        bool         // the voters are asked to promise the primary nothing more
-	heard           PromiseState // the newest renewal that the voters know
+	deposing        bool               // the voters are asked to promise the primary nothing more
+	heard           PromiseState       // the newest renewal that the voters know
+	logged          topology.Watermark // of the shard, when the reports were requested
 	reports         map[topology.NodeID]Report
 	reportsAskedAt  int64 // when reports were last requested; 0: not yet
 	absentAskedAt   int64 // when they were last requested from suspected copies, too
@@ -214,9 +215,12 @@ func (m *machine) election(now int64, t *Timing, f *facts) *election {
 
 // decide asks the copies for reports, and proposes the best copy once no other is awaited.
 func (m *machine) decide(now int64, t *Timing, f *facts, mode topology.PromoteMode) (out []Action) {
+	if m.logged != f.shard.Watermark { // a move was committed, and the copies may have got its keys since they reported
+		m.logged, m.collectingSince = f.shard.Watermark, 0
+	}
 	if m.collectingSince == 0 {
 		m.collectingSince, m.reportsAskedAt = now, 0
-		if m.release != nil && m.release.Report != nil {
+		if m.release != nil && m.release.Report != nil && m.release.Report.Progress.reached(Position{m.logged.Term, m.logged.Offset}) {
 			r := *m.release.Report
 			r.at = now
 			m.reports[r.Node] = r
@@ -239,6 +243,9 @@ func (m *machine) decide(now int64, t *Timing, f *facts, mode topology.PromoteMo
 	if ready && (f.deposed || m.release != nil) { // who has released serves no more in this term
 		e := topology.Promote{Mode: mode, Lost: m.estimateLoss(t, f, pick), SetVoid: pick.setVoid}
 		e.Empty, e.Behind = el.loss(pick.best)
+		if w := el.required(pick.best); w != nil && f.rule.version2 {
+			e.Watermark = topology.Watermark{Term: w.Position.Term, Offset: w.Position.Offset, NoKeys: w.NoKeys}
+		}
 		return m.propose(now, pick.best, e)
 	}
 	// If the candidate is lost, the primary may renew again. New reports get some time.

@@ -35,7 +35,6 @@ func (f moveFiles) Persist(ctx context.Context) error {
 	case f.o.Saves.HasSavePoints():
 		return f.o.Saves.AwaitSave(ctx)
 	}
-	f.o.Keyspace.NoteChanges(0, 1) // as after any write that no file gets, a restart must report a loss
 	return nil
 }
 

@@ -131,7 +131,8 @@ func (w *watermarks) sampleLocked() {
 		return
 	}
 	acked, confirmed := m.sampler.Positions(w.acknowledged, c.sync.confirmedUpTo)
-	mark := failover.Watermark{Term: m.term, Position: acked, NoKeys: c.o.Keyspace.Keys() == 0}
+	// Staged keys count: the commit of their move may be in the log already.
+	mark := failover.Watermark{Term: m.term, Position: acked, NoKeys: c.o.Keyspace.Staged() == 0 && c.o.Keyspace.Keys() == 0}
 	if mark != m.forFile {
 		m.forFile = mark
 		select {

@@ -44,10 +44,12 @@ type target struct {
 
 	staged map[engine.ShardMask]int // owned by receive: bytes of records for each data shard
 
-	ctx       context.Context
-	cancel    context.CancelFunc
-	wg        sync.WaitGroup
-	busy      atomic.Bool // receive is applying data, so the source is not silent
+	ctx    context.Context
+	cancel context.CancelFunc
+	wg     sync.WaitGroup
+	busy   atomic.Bool // receive is applying data, so the source is not silent
+	// watermark is CommitMove.Offset: just after the end of the log before the last Data frame.
+	watermark atomic.Int64
 	proposing atomic.Bool // a CommitMove is on its way
 	selected  int         // owned by receive: the database of the next request
 }
@@ -318,6 +320,9 @@ func (t *target) propose() {
 		ctx, cancel := context.WithTimeout(t.ctx, t.m.o.NodeTimeout())
 		defer cancel()
 		e := topology.CommitMove{Job: t.tag.Job, Attempt: t.tag.Attempt, SourceTerm: t.tag.SourceTerm, TargetTerm: t.tag.TargetTerm}
+		if t.m.o.Topology.View().AtLeast(topology.Version2) {
+			e.Offset = t.watermark.Load()
+		}
 		e.Request, e.AtMillis = "commit/"+t.tag.String(), clock.WallMillis()
 		_, err := t.m.o.Topology.Propose(ctx, e)
 		if err == nil {
@@ -356,6 +361,8 @@ func (t *target) receive() error {
 		switch kind {
 		case frameData:
 			t.guardRoom()
+			t.watermark.Store(t.m.o.Log.Offset() + 1)
+			t.m.o.Log.CountUnlogged()
 			if err := t.stageData(stage, &parser, payload); err != nil {
 				return err
 			}

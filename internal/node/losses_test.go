@@ -131,6 +131,41 @@ func TestDeletedKeysAreNoLoss(t *testing.T) {
 	s.end()
 }
 
+// TestFileFromBeforeAMoveIsALoss: the target of a move gets no write. Its file from the move raises no
+// alarm, and one from before it does, also a term later.
+func TestFileFromBeforeAMoveIsALoss(t *testing.T) {
+	saving := []string{"--save", "3600 1"}
+	source, target := twoShards(t, 8192, saving...)
+	source.awaitReply("SET bar 1", "+OK")
+	target.awaitReply("SET foo 1", "+OK")
+	target.is("OK", "SAVE")
+	path := target.n.saves.Path()
+	before, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	source.awaitIs("OK", "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "5000", "8191", "NODE", string(target.n.cluster.Self()))
+	target.awaitReply("EXISTS bar", ":1")
+
+	crash(t, target)
+	target = target.memberAgain(saving...)
+	target.awaitReply("EXISTS bar", ":1")
+	if l := target.n.cluster.View().Losses; len(l) != 0 {
+		t.Fatalf("everything was saved: %+v", l)
+	}
+	crash(t, target)
+	if err := os.WriteFile(path, before, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	target = target.memberAgain(saving...)
+	target.awaitReply("EXISTS bar", ":0")
+	if l := target.n.cluster.View().Losses; len(l) != 1 || !l[0].Behind {
+		t.Fatalf("the moved key is lost: %+v", l)
+	}
+	target.end()
+	source.end()
+}
+
 // TestPromotionAmidAFullSync: a replica is promoted after it has begun to drop its data. It declines, and
 // the shard goes on with the data of its former primary.
 func TestPromotionAmidAFullSync(t *testing.T) {

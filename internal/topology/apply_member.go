@@ -226,7 +226,7 @@ func (b *builder) leaveShard(n *Node, to ShardID) error {
 		}
 		s.Primary, s.PrimaryRun = first.ID, first.Run
 		s.Replicas = slices.Clone(s.Replicas[1:])
-		s.Term, s.Epoch = b.nextTerm(), b.nextEpoch()
+		s.Term, s.Epoch, s.Watermark = b.nextTerm(), b.nextEpoch(), Watermark{}
 		s.InSync, s.SetVersion = []Member{{first.ID, first.Run}}, 0
 	}
 	return nil

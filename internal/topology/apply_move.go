@@ -66,6 +66,9 @@ func (e CommitMove) apply(b *builder) error {
 	b.markLeft(source, &m.Slots)
 	target.unmarkLeft(&m.Slots)
 	target.Epoch = b.nextEpoch()
+	if w := (Watermark{Term: e.TargetTerm, Offset: e.Offset}); e.Offset != 0 && target.Watermark.before(w) {
+		target.Watermark = w
+	}
 	b.endMove(m, MoveCommitted, e.AtMillis, "")
 	return nil
 }

@@ -34,6 +34,13 @@ func (e Promote) apply(b *builder) error {
 	if b.Config.InSyncOnly() && e.Mode != PromoteTakeover && !chosenOfAll && !b.MayLead(s, n) {
 		return fmt.Errorf("node %s run %s: %w", n.ID, n.Run, ErrNotInSync)
 	}
+	ordered := e.Mode == PromoteForce || e.Mode == PromoteTakeover
+	if !ordered && e.Watermark.before(s.Watermark) {
+		return fmt.Errorf("decided before slots moved to shard %s: %w", s.ID, ErrStaleTerm)
+	}
+	if s.Watermark = e.Watermark; e.Behind || e.Empty || s.Slots.Empty() {
+		s.Watermark = Watermark{}
+	}
 	event := Event{
 		Kind: EventResumed, Node: b.named(n.ID), Shard: s.ID, Cause: e.Cause, Mode: e.Mode, Lost: e.Lost,
 		InSync: b.AtLeast(Version2) && b.Config.InSyncOnly() && !chosenOfAll && b.MayLead(s, n) && !e.Behind && !e.Empty,
@@ -56,6 +63,7 @@ func (e Promote) apply(b *builder) error {
 	case e.Behind:
 		b.event(Event{Kind: EventLoss, Node: event.Node, Shard: s.ID, Slots: s.Slots.Len(), Text: behind})
 		b.recordLoss(Loss{AtMillis: e.AtMillis, Shard: s.ID, Node: n.ID, Run: n.Run, Slots: s.Slots.Len(), Behind: true})
+		s.Keys = 0 // the count was of the lost data, and would cause a second report
 	}
 	for i := range b.Moves {
 		if m := &b.Moves[i]; m.IsOpen() && m.Touches(s.ID) {

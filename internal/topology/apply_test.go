@@ -334,6 +334,38 @@ func TestMoves(t *testing.T) {
 	}
 }
 
+// TestWatermark: the watermark of a shard comes from moves and promotions, and ends with a loss.
+func TestWatermark(t *testing.T) {
+	s := pair(t)
+	s.ok(RaiseVersion{Version: Version2, Runs: []Member{{testNode(0), testRun(0)}, {testNode(1), testRun(1)}, {testNode(2), testRun(2)}}})
+	promote := func(e Promote) Promote {
+		e.Shard, e.Term, e.Candidate, e.Run = testShard(0), s.shard(0).Term, testNode(2), testRun(2)
+		return e
+	}
+	is := func(want Watermark) {
+		t.Helper()
+		if got := s.shard(0).Watermark; got != want {
+			t.Fatalf("watermark %+v, want %+v", got, want)
+		}
+	}
+	m := s.ok(BeginMove{Job: "j", Source: testShard(1), Target: testShard(0), Slots: setOf(8192, 8200)}).Move("j")
+	s.ok(CommitMove{Job: "j", Attempt: 1, SourceTerm: m.SourceTerm, TargetTerm: m.TargetTerm, Offset: 70})
+	moved, later := Watermark{Term: m.TargetTerm, Offset: 70}, Watermark{Term: m.TargetTerm, Offset: 90}
+	is(moved)
+	s.refused(ErrStaleTerm, promote(Promote{Mode: PromoteAuto, Watermark: Watermark{Term: m.TargetTerm, Offset: 69}}))
+	s.ok(promote(Promote{Mode: PromoteAuto, Watermark: later}))
+	is(later)
+	s.ok(promote(Promote{Mode: PromoteForce}))
+	is(Watermark{})
+
+	s.ok(NoteKeys{Shard: testShard(0), Term: s.shard(0).Term, Keys: 5})
+	s.ok(promote(Promote{Mode: PromoteAuto, Watermark: later, Behind: true}))
+	is(Watermark{})
+	if v := s.ok(promote(Promote{Mode: PromoteAuto, Empty: true})); len(v.Losses) != 1 {
+		t.Errorf("one loss is reported as %+v", v.Losses)
+	}
+}
+
 func TestReplicas(t *testing.T) {
 	s := pair(t)
 	s.refused(ErrOwnsSlots, SetReplicaOf{Node: testNode(0), Incarnation: 1, Shard: testShard(1)})

@@ -212,10 +212,13 @@ type Promote struct {
 	// SetVoid: every copy of the in-sync set has reported, and lacks confirmed writes. PromoteAuto may
 	// then name a copy outside the set. Since Version2.
 	SetVoid bool `json:"setVoid,omitempty"`
+	// Watermark is the one by which the candidate was judged. Unless the promotion is ordered, the entry is
+	// refused if the shard has a later one: a move was committed after the decision. Since Version2.
+	Watermark Watermark `json:"watermark,omitzero"`
 }
 
 func (e Promote) since() Version {
-	if e.Behind || e.SetVoid {
+	if e.Behind || e.SetVoid || e.Watermark != (Watermark{}) {
 		return Version2
 	}
 	return Version1
@@ -265,6 +268,16 @@ type CommitMove struct {
 	Attempt    uint64 `json:"attempt"`
 	SourceTerm uint64 `json:"sourceTerm"`
 	TargetTerm uint64 `json:"targetTerm"`
+	// Offset becomes the Watermark of the target, in TargetTerm: a copy before it lacks staged keys. 0: none
+	// were staged. Since Version2.
+	Offset int64 `json:"offset,omitempty"`
+}
+
+func (e CommitMove) since() Version {
+	if e.Offset != 0 {
+		return Version2
+	}
+	return Version1
 }
 
 // AbortMove ends an attempt of a job, which continues with the next one. With Final it ends

@@ -43,7 +43,7 @@ func TestEvents(t *testing.T) {
 	s.ok(BeginMove{Header: at, Job: "j", Source: testShard(0), Target: testShard(1), Slots: setOf(10, 19)})
 	s.ok(AbortMove{Header: at, Job: "j", Attempt: 1, Final: true, Reason: "cancelled"})
 	s.ok(BeginMove{Header: at, Job: "k", Source: testShard(0), Target: testShard(1), Slots: setOf(10, 19)})
-	s.ok(CommitMove{at, "k", 1, s.shard(0).Term, s.shard(1).Term})
+	s.ok(CommitMove{at, "k", 1, s.shard(0).Term, s.shard(1).Term, 0})
 	s.ok(Batch{at, []Entry{Lead{RaftTerm: 3, Node: testNode(1)}}})
 	s.ok(Promote{Header: at, Shard: testShard(0), Term: s.shard(0).Term, Candidate: testNode(2), Run: testRun(2), Mode: PromoteAuto, Cause: "refused", Lost: 12})
 	s.refused(ErrStaleTerm, NoteEvent{at, EventFailover, testShard(0), s.shard(0).Term - 1, "", &Phases{}})

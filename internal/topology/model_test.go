@@ -217,7 +217,7 @@ func (r *stream) entry() Entry {
 		return BeginMove{h, fmt.Sprint("job", r.IntN(60)), s.ID, r.shard().ID, r.within(s.Slots), Waivers{}}
 	case 16:
 		m := r.move()
-		return CommitMove{h, m.Job, r.near(m.Attempt), r.near(m.SourceTerm), r.near(m.TargetTerm)}
+		return CommitMove{h, m.Job, r.near(m.Attempt), r.near(m.SourceTerm), r.near(m.TargetTerm), 0}
 	case 17:
 		m := r.move()
 		return AbortMove{h, m.Job, r.near(m.Attempt), r.IntN(2) == 0, "because"}

@@ -29,8 +29,23 @@ type Shard struct {
 	SetVersion uint64   `json:"setVersion"`
 	// Keys is about how many keys the shard has, by the last NoteKeys.
 	Keys uint64 `json:"keys,omitempty"`
+	// Watermark is the newest one of a Promote or a CommitMove; zero: none, or the shard has since gone on
+	// with older data. It outlasts terms and primaries, unlike those that the voters hear.
+	Watermark Watermark `json:"watermark,omitzero"`
 	// Open are slots in a migration by SETSLOT, sorted by slot.
 	Open []OpenSlot `json:"open,omitempty"`
+}
+
+// Watermark is a position in the history of a shard's data before which a copy lacks a write or moved keys.
+type Watermark struct {
+	Term   uint64 `json:"term"`
+	Offset int64  `json:"offset"`
+	// NoKeys: the shard had no keys.
+	NoKeys bool `json:"noKeys,omitempty"`
+}
+
+func (w Watermark) before(other Watermark) bool {
+	return w.Term < other.Term || w.Term == other.Term && w.Offset < other.Offset
 }
 
 // Member is a copy of a shard's data: a run of a node.
