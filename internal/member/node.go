@@ -45,6 +45,9 @@ func (c *Cluster) DataLoaded(complete bool) error {
 	return c.runs.Loaded(complete)
 }
 
+// DataDropped must be called when this node has dropped its data for those of another.
+func (c *Cluster) DataDropped() { c.marks.forget() }
+
 // AtSnapshotPoint must be called before the position of a new file is read. REQUIRES: all shards locked.
 func (c *Cluster) AtSnapshotPoint() { c.marks.atSnapshotPoint() }
 

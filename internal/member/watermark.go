@@ -87,6 +87,13 @@ func (w *watermarks) begin() {
 	w.mu.begun, w.mu.sampler = true, failover.NewSampler(w.position(), w.c.o.Keyspace.Writes(), w.stated.Load())
 }
 
+// forget forgets the writes so far: the history that replaces them may not have them.
+func (w *watermarks) forget() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.mu.sampler = failover.NewSampler(failover.Position{}, w.c.o.Keyspace.Writes(), nil)
+}
+
 // takeOver begins the Watermarks of a term in which this run is the primary. before is the position of its data.
 func (w *watermarks) takeOver(term uint64, before failover.Position) {
 	w.mu.Lock()

@@ -227,7 +227,7 @@ func (n *Node) syncs() (full, partial, refused int64) {
 func (n *Node) replicationOptions() replication.Options {
 	o := replication.Options{
 		Dial: n.dialer(&n.cfg.TLS.Replication), Keyspace: n.keyspace, Log: n.effects, Settings: n.replicationSettings, Logger: n.log, Dir: n.cfg.Dir.Get,
-		OnDropData: n.staging.Reset, Stages: n.stages, OnReplicaOf: n.cfg.SetReplicaOf, OnDemoted: n.demoted,
+		OnDropData: n.dataDropped, Stages: n.stages, OnReplicaOf: n.cfg.SetReplicaOf, OnDemoted: n.demoted,
 		Jobs: n.turns, Libraries: n.scripts, AOF: aofForReplication{n},
 		NewClientID: func() uint64 { return n.server.NewClientID() },
 		Applied:     func(from net.Addr, db int, args [][]byte) { n.server.ShowApplied(from, db, args) },

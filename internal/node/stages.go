@@ -31,6 +31,14 @@ func (n *Node) restoreStages(file *persist.Loaded) error {
 	return n.staging.Restore(file.Position.Stages)
 }
 
+// dataDropped is replication.Options.OnDropData.
+func (n *Node) dataDropped() {
+	n.staging.Reset()
+	if n.cluster != nil {
+		n.cluster.DataDropped()
+	}
+}
+
 // slotsChanged starts a save after slots have come or gone, if the node would start from its RDB file.
 func (n *Node) slotsChanged() {
 	if !n.cfg.AppendOnly.Get() {

@@ -135,7 +135,7 @@ func (pc *primaryConn) loadRDB(res *loadResult, src *bufio.Reader) error {
 		}
 	}
 	r.o.Libraries.ReplaceLibraries(got.Libraries)
-	r.o.Keyspace.NoteChanges(0, got.Keys) // all these keys are newer than any RDB file on disk
+	r.o.Keyspace.NoteMoved(got.Keys) // a save is due, but an older file may lack no write
 	res.keys = got.Keys
 	return nil
 }

@@ -192,3 +192,15 @@ func TestStopFullSync(t *testing.T) {
 	empty.rep.Follow(p.target())
 	eventually(t, "a new link", empty.rep.LinkUp)
 }
+
+// The keys of a full sync make a save due. They are no writes, which would raise the node's watermark.
+func TestFullSyncIsNoWrite(t *testing.T) {
+	t.Parallel()
+	p, r := startNode(t, nodeOptions{}), startNode(t, nodeOptions{})
+	p.do("SET", "k", "v")
+	r.rep.Follow(p.target())
+	eventually(t, "the link", r.rep.LinkUp)
+	if ks := r.rep.o.Keyspace; ks.Changes() != 1 || ks.Writes() != 0 {
+		t.Errorf("%d changes, %d writes", ks.Changes(), ks.Writes())
+	}
+}
