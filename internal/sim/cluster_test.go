@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/redwingdb/redwing/internal/failover"
+	"github.com/redwingdb/redwing/internal/migration"
 	"github.com/redwingdb/redwing/internal/slots"
 	"github.com/redwingdb/redwing/internal/topology"
 )
@@ -21,8 +22,12 @@ type shape struct {
 
 // mode is how data are written in a world.
 type mode struct {
+	// data: the nodes have keys, files and moves. Otherwise their data are only an offset, which is enough
+	// for leases and much cheaper.
+	data  bool
 	sync  bool // writes are synchronous
-	disks bool // data outlive the process
+	files persistence
+	spare bool // the first shard has one more replica
 }
 
 func nodeID(i int) topology.NodeID   { return topology.NodeID(fmt.Sprintf("%040x", i+1)) }
@@ -34,16 +39,20 @@ func newWorld(seed uint64, sh shape, plant bugs) *world { return newWorldIn(mode
 
 func newWorldIn(in mode, seed uint64, sh shape, plant bugs) *world {
 	w := &world{
-		rng:      rand.New(rand.NewPCG(seed, 0x72656477)),
-		cut:      map[[2]int]bool{},
-		bugs:     plant,
-		timing:   failover.TimingOf(1500*time.Millisecond, 10),
-		mode:     in,
-		answered: map[topology.ShardID]*answered{},
-		lagging:  map[*node]bool{},
-		byID:     map[topology.NodeID]*node{},
+		rng:          rand.New(rand.NewPCG(seed, 0x72656477)),
+		cut:          map[[2]int]bool{},
+		bugs:         plant,
+		timing:       failover.TimingOf(1500*time.Millisecond, 10),
+		mode:         in,
+		ledger:       ledger{shards: map[topology.ShardID]*shardLedger{}, proposed: map[migration.Tag]*stage{}, judged: map[string]bool{}},
+		writePercent: 100,
+		lagging:      map[*node]bool{},
+		byID:         map[topology.NodeID]*node{},
 	}
 	count := sh.shards * (1 + sh.replicas)
+	if in.spare {
+		count++
+	}
 	v := topology.NewView()
 	apply := func(e topology.Entry) {
 		w.committed = append(w.committed, e)
@@ -51,7 +60,7 @@ func newWorldIn(in mode, seed uint64, sh shape, plant bugs) *world {
 		if err != nil {
 			panic(err)
 		}
-		v = next
+		v, w.views = next, append(w.views, applied{})
 	}
 	member := func(i int) topology.Node {
 		return topology.Node{ID: nodeID(i), Incarnation: 1, Run: topology.RunID(fmt.Sprintf("%08x%08x", i+1, 1)), Priority: 100}
@@ -79,13 +88,23 @@ func newWorldIn(in mode, seed uint64, sh shape, plant bugs) *world {
 	if in.sync {
 		apply(topology.SetClusterConfig{SyncWrites: topology.SyncAlways})
 	}
+	if in.data {
+		raise := topology.RaiseVersion{Version: topology.MaxVersion}
+		for i := range count {
+			raise.Runs = append(raise.Runs, topology.Member{Node: nodeID(i), Run: member(i).Run})
+		}
+		apply(raise)
+	}
 	w.truth = v
 	for i := range count {
 		n := &node{w: w, i: i, id: nodeID(i), rate: 0.976 + 0.048*w.rng.Float64(), skew: w.between(0, 1000*second)}
-		n.view, n.logLen = v, len(w.committed)
+		n.view, n.logLen, n.dataOf = v, len(w.committed), map[topology.RunID]*dataSide{}
 		w.nodes = append(w.nodes, n)
 		w.byID[n.id] = n
 		n.start()
+	}
+	if in.data {
+		w.seedData()
 	}
 	return w
 }
@@ -160,16 +179,7 @@ func (w *world) fault() {
 			w.after(w.between(20*ms, 2500*ms), func() { w.restart(n, p) })
 		}
 	case 2, 3:
-		if !p.dead && !p.paused {
-			w.logf("node %d is stopped", n.i)
-			p.paused = true
-			w.after(w.between(50*ms, 2500*ms), func() {
-				if p.paused {
-					w.logf("node %d goes on", n.i)
-					p.resume()
-				}
-			})
-		}
+		w.pause(p)
 	case 4, 5:
 		w.isolate(n)
 	case 6:
@@ -185,6 +195,20 @@ func (w *world) fault() {
 		w.force(n)
 	case 9:
 		w.split(p)
+	}
+}
+
+// pause stops p for a time.
+func (w *world) pause(p *proc) {
+	if !p.dead && !p.paused {
+		w.logf("node %d is stopped", p.n.i)
+		p.paused = true
+		w.after(w.between(50*ms, 2500*ms), func() {
+			if p.paused {
+				w.logf("node %d goes on", p.n.i)
+				p.resume()
+			}
+		})
 	}
 }
 
@@ -271,7 +295,7 @@ func (w *world) sever(from, to int, d int64) {
 // handOver is the Release of a planned failover, after its hold.
 func (w *world) handOver(p *proc) {
 	s := p.serving()
-	if s == nil || p.paused || len(s.Replicas) == 0 {
+	if s == nil || p.paused || len(s.Replicas) == 0 || w.data && p.data.primaryTerm != s.Term {
 		return
 	}
 	w.logf("node %d releases term %d", p.n.i, s.Term)
@@ -297,7 +321,7 @@ func (w *world) handOver(p *proc) {
 func (w *world) force(n *node) {
 	l := w.leader()
 	s := n.view.ShardOf(n.id)
-	if l == nil || s == nil || s.Primary == n.id {
+	if l == nil || s == nil || s.Primary == n.id || w.data && (n.p.dead || !n.p.data.loaded || n.p.data.dropped != nil) {
 		return
 	}
 	w.logf("node %d is ordered to take over from term %d", n.i, s.Term)
@@ -328,6 +352,7 @@ func (w *world) heal() {
 	w.net = network{}
 	w.cut = map[[2]int]bool{}
 	for _, n := range w.nodes {
+		n.folder.full = false
 		if n.p.dead {
 			n.start()
 		}

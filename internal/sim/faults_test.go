@@ -3,6 +3,7 @@ package sim
 import (
 	"flag"
 	"fmt"
+	"runtime/debug"
 	"strings"
 	"testing"
 )
@@ -12,13 +13,33 @@ var (
 	seedCount = flag.Int("sim.seeds", 0, "number of seeds of the random tests (default 2000, 100 with -short)")
 )
 
+// seedRange returns the seeds of a random test, whose number depends on the kind of the run.
+func seedRange(long, short, race uint64) (first, count uint64) {
+	switch {
+	case *seedFlag != 0:
+		return *seedFlag, 1
+	case *seedCount > 0:
+		return 1, uint64(*seedCount)
+	case raceEnabled: // there is no parallelism here to check
+		return 1, race
+	case testing.Short():
+		return 1, short
+	}
+	return 1, long
+}
+
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(800) // a world is small, and makes much garbage
+	m.Run()
+}
+
 func shapeOf(seed uint64) shape {
 	return []shape{{3, 1, 3}, {2, 2, 5}, {2, 1, 3}, {1, 2, 3}, {3, 1, 5}}[seed%5]
 }
 
 // history runs one seed: random faults, then healing. After that the cluster must recover.
-func history(in mode, seed uint64, plant bugs) (*world, error) {
-	w := newWorldIn(in, seed, shapeOf(seed), plant)
+func history(seed uint64, plant bugs) (*world, error) {
+	w := newWorld(seed, shapeOf(seed), plant)
 	w.run(1500 * ms)
 	w.chaos(w.now + 9*second)
 	if w.violation != nil {
@@ -39,22 +60,10 @@ func history(in mode, seed uint64, plant bugs) (*world, error) {
 // TestRandomFaults checks the invariants in random histories. -sim.seed replays a seed that
 // failed.
 func TestRandomFaults(t *testing.T) {
-	first, count := uint64(1), 2000
-	if testing.Short() {
-		count = 100
-	}
-	if raceEnabled { // there is no parallelism here to check
-		count = 30
-	}
-	if *seedCount > 0 {
-		count = *seedCount
-	}
-	if *seedFlag != 0 {
-		first, count = *seedFlag, 1
-	}
+	first, count := seedRange(2000, 100, 30)
 	failovers := 0
-	for seed := first; seed < first+uint64(count); seed++ {
-		w, err := history(mode{}, seed, bugs{})
+	for seed := first; seed < first+count; seed++ {
+		w, err := history(seed, bugs{})
 		if err != nil {
 			t.Fatalf("seed %d: %v\n%s\nreplay with -run TestRandomFaults -sim.seed=%d", seed, err, strings.Join(w.trace, "\n"), seed)
 		}
@@ -64,8 +73,8 @@ func TestRandomFaults(t *testing.T) {
 		w.checkViews(t)
 		failovers += len(w.failovers)
 	}
-	if failovers < count {
+	if failovers < int(count) {
 		t.Fatalf("%d seeds brought only %d failovers: the faults are too tame", count, failovers)
 	}
-	t.Logf("seeds %d to %d: %d failovers", first, first+uint64(count)-1, failovers)
+	t.Logf("seeds %d to %d: %d failovers", first, first+count-1, failovers)
 }

@@ -5,15 +5,11 @@ import (
 	"testing"
 
 	"github.com/redwingdb/redwing/internal/slots"
-	"github.com/redwingdb/redwing/internal/topology"
 )
 
 // large makes a world with hundreds of nodes affordable, and counts its control traffic. nil is a
-// small world. Nodes with nothing to do tick less often, as those of package failover do, and all
-// nodes share the Views.
+// small world. Nodes with nothing to do tick less often, as those of package failover do.
 type large struct {
-	views      []*topology.View // by index
-	errs       []error
 	checkedAt  int64
 	streamedAt int64
 	streamed   int // entries that all nodes were told of
@@ -74,21 +70,6 @@ func (w *world) leasesDisjoint() bool {
 		}
 	}
 	return true
-}
-
-// applied applies entry i to the View before it.
-func (w *world) applied(before *topology.View, i int, e topology.Entry) (*topology.View, error) {
-	l := w.large
-	if l == nil {
-		return topology.Apply(before, uint64(i+1), e)
-	}
-	for len(l.views) <= i {
-		l.views, l.errs = append(l.views, nil), append(l.errs, nil)
-	}
-	if l.views[i] == nil {
-		l.views[i], l.errs[i] = topology.Apply(before, uint64(i+1), e)
-	}
-	return l.views[i], l.errs[i]
 }
 
 // streamsDue reports whether the nodes that do not vote get a message of their View streams: for

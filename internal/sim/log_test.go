@@ -297,17 +297,35 @@ func (p *proc) commit() {
 	}
 }
 
+// applied is the outcome of a committed entry. Apply is deterministic, so all nodes share it.
+type applied struct {
+	view *topology.View
+	err  error
+}
+
+// followLog applies newly committed entries to the log's own View.
+func (w *world) followLog() {
+	for _, e := range w.committed[w.truth.Index:] {
+		before := w.truth
+		next, err := topology.Apply(before, before.Index+1, e)
+		w.truth, w.views = next, append(w.views, applied{next, err})
+		if w.data && err == nil {
+			w.logf("committed: %s", topology.Describe(e))
+			w.checkEntry(before, e)
+		}
+	}
+}
+
 // apply applies committed entries to the node's View, up to n.
 func (p *proc) apply(n int) {
-	if p.n.w.lagging[p.n] {
+	if p.n.w.lagging[p.n] && p.leads == 0 {
 		return
 	}
 	w := p.n.w
 	for i := int(p.n.view.Index); i < n; i++ {
 		e := w.committed[i]
-		before := p.n.view
-		next, err := w.applied(before, i, e)
-		p.n.view = next
+		err := w.views[i].err
+		p.n.view = w.views[i].view
 		if promote, ok := e.(topology.Promote); ok && p.leads != 0 {
 			p.n.w.logf("node %d applies %d: %s: %v", p.n.i, i+1, topology.Describe(e), err)
 			if err == nil && promote.Empty {

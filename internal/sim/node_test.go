@@ -7,6 +7,7 @@ import (
 
 	"github.com/redwingdb/redwing/internal/clock"
 	"github.com/redwingdb/redwing/internal/failover"
+	"github.com/redwingdb/redwing/internal/replication/insync"
 	"github.com/redwingdb/redwing/internal/topology"
 )
 
@@ -24,7 +25,8 @@ type node struct {
 	view        *topology.View
 	runs        int
 	p           *proc
-	disk        []uint64         // ids of writes
+	folder      folder
+	dataOf      map[topology.RunID]*dataSide
 	earlierRuns []topology.RunID // runs before the current one
 	file        saved
 	loading     int64 // how long the next run takes to load its file
@@ -51,6 +53,7 @@ type proc struct {
 	voter    *failover.Voter
 	detector *failover.Detector
 	leader   *failover.Leader
+	reports  map[topology.NodeID]report // the last that it has got as a leader
 
 	// the log
 	leads           uint64 // the raft term it leads in; 0: none
@@ -115,7 +118,7 @@ func (n *node) start() {
 
 func (n *node) boot(run topology.RunID) {
 	w := n.w
-	p := &proc{n: n, run: run, heard: map[int]failover.Contact{}}
+	p := &proc{n: n, run: run, heard: map[int]failover.Contact{}, reports: map[topology.NodeID]report{}}
 	t := w.timing
 	if w.bugs.longLease {
 		t.Lease = t.Lease * 2
@@ -125,12 +128,11 @@ func (n *node) boot(run topology.RunID) {
 	p.detector = failover.NewDetector(w.timing, n.id)
 	if n.p != nil {
 		n.earlierRuns = append(n.earlierRuns, n.p.run)
-		if w.sync && w.disks {
-			p.term = n.p.term
-		}
 	}
-	p.data = n.newDataSide(run)
-	p.offset = int64(len(p.data.writes))
+	if w.data {
+		p.data = &dataSide{machine: insync.New(p.member())}
+		n.dataOf[run] = p.data
+	}
 	n.p = p
 	p.heardLeader = p.now()
 	p.electionTimeout = w.between(200*ms, 400*ms)
@@ -170,6 +172,9 @@ func (p *proc) kill() {
 	w := p.n.w
 	w.logf("node %d is killed", p.n.i)
 	p.dead = true
+	if p.isVoter() {
+		w.voterKilledAt = w.now
+	}
 	p.stopLeading()
 	for _, o := range w.nodes {
 		q := o.p
@@ -224,10 +229,13 @@ func (p *proc) tick() {
 	}
 	p.tickRaft()
 	p.tickBus()
-	if p.n.w.sync {
-		p.tickSync()
-	} else {
+	if p.n.w.data {
 		p.tickData()
+	} else {
+		p.tickOffset()
+	}
+	if p.dead { // it has shut down
+		return
 	}
 	p.tickHolder()
 	if l := p.leader; l != nil {
@@ -253,9 +261,9 @@ func (p *proc) tickBus() {
 	}
 }
 
-// tickData is a small model of the data: the offset of a primary that serves grows, and a
+// tickOffset is a small model of the data: the offset of a primary that serves grows, and a
 // replica follows the primary in its View.
-func (p *proc) tickData() {
+func (p *proc) tickOffset() {
 	v, w := p.n.view, p.n.w
 	if p.now() < p.loadedAt {
 		return
@@ -298,10 +306,13 @@ func (w *world) find(id topology.NodeID) *node {
 }
 
 func (p *proc) progress() failover.Progress {
+	if p.data != nil {
+		return p.dataProgress()
+	}
 	if p.now() < p.loadedAt {
 		return failover.Progress{Loading: true}
 	}
-	return failover.Progress{Term: p.term, Offset: p.offset, LinkedTerm: p.linkedTerm, LinkAgeNanos: p.now() - p.linkedAt, FullSync: p.data.dropped}
+	return failover.Progress{Term: p.term, Offset: p.offset, LinkedTerm: p.linkedTerm, LinkAgeNanos: p.now() - p.linkedAt}
 }
 
 // tickHolder renews the lease, or repeats the Release.
@@ -318,10 +329,16 @@ func (p *proc) tickHolder() {
 	}
 	for _, id := range to {
 		q := w.find(id).p
-		do := func() { q.acceptRelease(p, release) }
-		if ask != nil {
+		var do func()
+		if ask == nil {
+			r := *release
+			if !w.bugs.bareRelease {
+				r.Watermark = p.progress().Watermark
+			}
+			do = func() { q.acceptRelease(p, &r) }
+		} else {
 			a := *ask
-			a.Offset = p.offset
+			a.Offset, a.Watermark = p.offset, p.progress().Watermark
 			do = func() { q.acceptRenewal(p, a) }
 		}
 		if q == p {
@@ -365,22 +382,20 @@ func (p *proc) perform(l *failover.Leader, actions []failover.Action) {
 		case failover.AskReports:
 			for _, id := range a.Nodes {
 				q := w.find(id).p
-				do := func() failover.Report {
-					return failover.Report{Node: q.n.id, Run: q.run, Shard: a.Shard, Progress: q.progress()}
-				}
 				if q == p {
-					p.withLeader(l, func() []failover.Action { return l.Report(p.now(), do()) })
+					p.takeReport(l, q.report(a))
 					continue
 				}
 				w.send(p, q, func() {
-					r := do()
-					w.send(q, p, func() {
-						p.withLeader(l, func() []failover.Action { return l.Report(p.now(), r) })
-					})
+					r := q.report(a)
+					w.send(q, p, func() { p.takeReport(l, r) })
 				})
 			}
 		case failover.ProposeEntry:
 			e := a.Entry
+			if w.bugs.barePromote {
+				e.Watermark = p.n.view.ShardByID(e.Shard).Watermark
+			}
 			if w.bugs.noFence {
 				e.RaftTerm = 0
 			}
@@ -389,9 +404,17 @@ func (p *proc) perform(l *failover.Leader, actions []failover.Action) {
 			if w.onPropose != nil {
 				w.onPropose(p, e)
 			}
-			p.propose(e, func(err error) {
-				p.withLeader(l, func() []failover.Action { return l.Proposed(p.now(), a.Shard, a.N, err) })
-			})
+			propose := func() {
+				p.propose(e, func(err error) {
+					p.withLeader(l, func() []failover.Action { return l.Proposed(p.now(), a.Shard, a.N, err) })
+				})
+			}
+			if w.data {
+				w.checkChoice(p, e)
+				w.after(w.lateness(w.find(e.Candidate).p)/4, func() { p.enter(propose) })
+			} else {
+				propose()
+			}
 		case failover.LogEvent:
 			w.logf("node %d notes %s: %s", p.n.i, a.Event.Kind, a.Event.Text)
 			if a.Event.Kind == failover.EventFailover {
@@ -401,9 +424,26 @@ func (p *proc) perform(l *failover.Leader, actions []failover.Action) {
 	}
 }
 
+func (p *proc) report(a failover.AskReports) report {
+	r := report{Report: failover.Report{Node: p.n.id, Run: p.run, Shard: a.Shard, Progress: p.holder.Reported(p.progress())}, term: a.Term}
+	if p.data != nil {
+		r.data = p.data.keyspace
+	}
+	return r
+}
+
+func (p *proc) takeReport(l *failover.Leader, r report) {
+	r.at = p.n.w.now
+	p.reports[r.Node] = r
+	for _, r := range p.n.w.plantInReports(p, r) {
+		p.withLeader(l, func() []failover.Action { return l.Report(p.now(), r.Report) })
+	}
+}
+
 func (p *proc) withLeader(l *failover.Leader, f func() []failover.Action) {
 	if p.leader == l && !p.dead {
-		p.perform(l, f())
+		out := l.SetView(p.now(), p.n.view, p.n.w.voters)
+		p.perform(l, append(out, f()...))
 	}
 }
 
@@ -472,28 +512,39 @@ func (w *world) plantIn(h *failover.Heartbeat) *failover.Heartbeat {
 // tickUpdate announces this run until the View has it.
 func (p *proc) tickUpdate() {
 	me := p.n.view.Node(p.n.id)
-	if me == nil || me.Run == p.run || p.now() < p.nextUpdate {
+	if me == nil || me.Run == p.run || p.now() < p.nextUpdate || p.data != nil && !p.data.loaded {
 		return
 	}
 	p.nextUpdate = p.now() + 100*ms
 	u := topology.UpdateNode{Node: p.n.id, Incarnation: me.Incarnation, Run: p.run, Addr: me.Addr, Priority: me.Priority}
-	if w := p.n.w; w.sync && (w.disks || w.bugs.falseContinues) {
-		u.Continues = p.n.earlierRuns[max(0, len(p.n.earlierRuns)-64):]
+	if p.data != nil {
+		u.Continues, u.Speaks = p.continues(), topology.Spoken()
 	}
-	p.forward(u)
+	p.forward(u, nil)
 }
 
-// forward proposes an entry through the current leader.
-func (p *proc) forward(e topology.Entry) {
-	for _, o := range p.n.w.nodes {
+// forward proposes an entry through the current leader. done, if not nil, gets the outcome and the index of
+// the leader's View, unless the answer is lost.
+func (p *proc) forward(e topology.Entry, done func(index uint64, err error)) {
+	w := p.n.w
+	for _, o := range w.nodes {
 		q := o.p
 		if q.dead || q.leads == 0 {
 			continue
 		}
-		if q == p {
-			p.propose(e, func(error) {})
-			continue
+		answer := func(err error) {
+			switch index := q.n.view.Index; {
+			case done == nil:
+			case q == p:
+				done(index, err)
+			default:
+				w.send(q, p, func() { done(index, err) })
+			}
 		}
-		p.n.w.send(p, q, func() { q.propose(e, func(error) {}) })
+		if q == p {
+			p.propose(e, answer)
+		} else {
+			w.send(p, q, func() { q.propose(e, answer) })
+		}
 	}
 }

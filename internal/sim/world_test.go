@@ -54,6 +54,21 @@ type bugs struct {
 	dropInSet      bool // a copy of the set is sent a full sync
 	lateReply      bool // replies are sent without a lease
 	falseContinues bool // a new run without data claims to continue the old one
+	volatileCounts bool // a copy without a complete append-only file acknowledges like any other
+	stagelessSync  bool // a full sync leaves stages out; their keys are sent again after the commit
+
+	impatientFile bool // with sync writes, a restarted primary does not wait for a silent replica outside the set
+	noDecline     bool // a copy takes over although it has dropped its data since its report
+	roleFirst     bool // without them, a linked replica is preferred to a restarted primary
+
+	commitInShutdown bool // a shutdown neither pauses moves into the node nor waits for their commits
+	unsavedMove      bool // a target does not save before the commit
+	noSweep          bool // a primary keeps the keys of slots that had left before it took over
+
+	bareCommit    bool // CommitMove has no watermark
+	barePromote   bool // Promote does not pass the watermark of the old term on
+	bareRelease   bool // a Release has no watermark
+	lateWatermark bool // that of CommitMove is the end of the log, and not the last staged keys
 }
 
 // network is how often messages fail.
@@ -88,11 +103,13 @@ type world struct {
 	emptied     int // promotions of a copy that returned without data
 
 	mode
-	truth         *topology.View // the View after all committed entries
-	writes        uint64         // number of writes so far
-	answered      map[topology.ShardID]*answered
-	lossesAllowed int
-	lagging       map[*node]bool // they apply no new entry
+	ledger
+	truth        *topology.View // the View after all committed entries
+	views        []applied      // the outcome of each committed entry
+	writePercent int            // the chance that a client writes in a tick
+	faults       []dataFault    // to choose from
+	jobs         int            // number of moves so far
+	lagging      map[*node]bool // they apply no new entry
 }
 
 func (w *world) at(t int64, do func()) {
@@ -108,7 +125,7 @@ func (w *world) run(end int64) {
 		h := heap.Pop(&w.queue).(event)
 		w.now = h.at
 		h.do()
-		if w.large == nil || w.large.checkNow(w.now) {
+		if !w.data && (w.large == nil || w.large.checkNow(w.now)) { // with data, checkWrite does it
 			w.checkLeases()
 		}
 	}
