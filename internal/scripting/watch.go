@@ -68,6 +68,7 @@ func (r *Runtime) Stuck() bool {
 // Abandon stops all runs off the event loops for good, before the process exits. They keep their shards, so
 // their writes reach no client, log or snapshot. Close must not be called afterwards.
 func (r *Runtime) Abandon() {
+	r.closed.Store(true)
 	for _, m := range r.machines() {
 		w := &m.watched
 		w.Lock()
