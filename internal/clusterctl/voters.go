@@ -2,6 +2,7 @@ package clusterctl
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -21,6 +22,9 @@ func PlanPinVoters(ctx context.Context, c *Conns, seed string, names []string) (
 	st, info, err := c.stateAndInfo(ctx, seed)
 	if err != nil {
 		return nil, err
+	}
+	if len(names) > 0 && protocolIn(info).cluster < 2 {
+		return nil, errors.New("voters can be pinned from protocol version 2 on: upgrade every node, then run clusterctl finalize-upgrade")
 	}
 	p := &Plan{Title: "let the cluster choose its voters"}
 	s := Step{Action: PinVoters, Node: seed}

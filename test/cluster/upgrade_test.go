@@ -84,6 +84,7 @@ func upgradeAndBack(t *testing.T, old string, synchronous bool) {
 	})
 	u.wantOutput("finalize-upgrade", "check")
 	u.wantOutput("finalize-upgrade", "status")
+	u.wantFailure("run clusterctl finalize-upgrade", "voters", "pin", "--yes", n[0].Addr)
 	u.mixedFaults() // what the new build writes in moves and failovers must not bar the way back
 	for _, p := range n {
 		p.must("SAVE")
