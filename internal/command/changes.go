@@ -51,7 +51,11 @@ func (c *Ctx) end() {
 	if c.changed == 0 {
 		return
 	}
-	c.Keyspace.NoteChanges(c.keySlot, c.changed)
+	if c.Applying && c.DB.DB() >= c.Keyspace.Databases() {
+		c.Keyspace.NoteMoved(c.changed) // staged keys: the write is the source's until CommitMove raises the watermark
+	} else {
+		c.Keyspace.NoteChanges(c.keySlot, c.changed)
+	}
 	c.keysChanged()
 	if c.staged || c.Block == nil || c.Spec.Has(NoEffect) {
 		return

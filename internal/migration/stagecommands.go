@@ -237,6 +237,7 @@ func (s *Staging) runFlush(c *command.Ctx) error {
 	default:
 		return resp.ErrSyntax
 	}
+	s.ks.NoteMoved(1)
 	c.Out.OK()
 	return nil
 }

@@ -377,3 +377,45 @@ func TestCrashAfterImportOfLeftSlot(t *testing.T) {
 	nodes{m.source}.killAndStart()
 	m.source.awaitKeys(0)
 }
+
+// The target's file lacks a write to the moving slot. That is a loss only once the slot is the target's.
+func TestLossOfStagedWrite(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it takes more than 3 s")
+	}
+	for _, c := range []struct {
+		name   string
+		write  []any
+		commit bool
+		losses string
+	}{
+		{"before the commit", []any{"SET", "{b}0", "new"}, false, "0"},
+		{"after the commit", []any{"SET", "{b}0", "new"}, true, "1"},
+		{"flush", []any{"FLUSHALL"}, true, "1"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			m := newMoving(t, "--cluster-node-timeout", "60000")
+			replica := m.addReplica(m.target)
+			shard := nodes{m.target, replica}
+			m.source.fill("b", 10, 10)
+			m.target.fill("a", 10, 10)
+			replica.await("10", "DBSIZE")
+			const endless = 60_000_000 // microseconds for each key
+			replica.must("CONFIG", "SET", "rdb-key-save-delay", endless)
+			replica.Signal(syscall.SIGSTOP) // the move waits for it after the save of the target
+			m.begin()
+			m.target.await("rdb_changes_since_last_save:0\r", "INFO", "persistence")
+			m.target.must("CONFIG", "SET", "rdb-key-save-delay", endless)
+			m.source.must(c.write...)
+			m.target.await("rdb_changes_since_last_save:1\r", "INFO", "persistence")
+			if c.commit {
+				replica.Signal(syscall.SIGCONT)
+				m.awaitJob("success")
+			}
+			shard.killAndStart()
+			if got, err := m.owner("a").Field("redwing_data_losses", "CLUSTER", "INFO"); got != c.losses {
+				t.Errorf("%s losses (%v), want %s", got, err, c.losses)
+			}
+		})
+	}
+}
