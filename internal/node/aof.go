@@ -297,6 +297,9 @@ func (n *Node) reloadAOF() error {
 	n.server.PauseWrites(server.PauseForLoading, true)
 	defer n.server.PauseWrites(server.PauseForLoading, false)
 	defer n.repl.PauseStream()()
+	if n.staging.Busy() {
+		return errStaging
+	}
 	if err := n.checkAOF(); err != nil {
 		n.log.Error("append-only file not loaded, the data is unchanged", zap.Error(err))
 		return fmt.Errorf("append-only file: %w", err)

@@ -82,7 +82,7 @@ func (n *Node) reload(mode admin.ReloadMode) error {
 		}
 	}
 	if n.staging.Busy() {
-		return errors.New("slots are being moved to this node")
+		return errStaging
 	}
 	if err := n.loadFile(mode); err != nil {
 		return err

@@ -1,12 +1,17 @@
 package node
 
 import (
+	"errors"
+
 	"github.com/redwingdb/redwing/internal/persist"
 	"github.com/redwingdb/redwing/internal/topology"
 )
 
 // Staged slots are a part of a node's data: RDB files, bases of the append-only file and full syncs
 // contain them. So every copy that has reached an offset of the stream has all that was staged before it.
+
+// errStaging refuses a reload of the data. Records of a move that arrive during it would find no stage.
+var errStaging = errors.New("slots are being moved to this node")
 
 // snapshotsAreWhole reports whether a snapshot would contain all staged slots. A node of protocol
 // version 1 would take their keys for its own.

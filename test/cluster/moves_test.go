@@ -419,3 +419,20 @@ func TestLossOfStagedWrite(t *testing.T) {
 		})
 	}
 }
+
+// DEBUG LOADAOF drops the stages for a moment, and records that arrive then would be ignored.
+func TestNoReloadDuringMove(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it takes about 3 s")
+	}
+	m := newMoving(t, "--appendonly", "yes", "--enable-debug-command", "yes")
+	m.source.fill("b", 2000, 1000)
+	m.source.must("CONFIG", "SET", "cluster-move-max-rate", "1kb")
+	m.begin()
+	m.awaitCopying()
+	if _, err := m.target.ask("DEBUG", "LOADAOF"); err == nil {
+		t.Error("the target has loaded its file during a move")
+	}
+	m.source.must("CONFIG", "SET", "cluster-move-max-rate", 0)
+	m.target.awaitKeys(2000)
+}
