@@ -179,6 +179,30 @@ func TestReplaced(t *testing.T) {
 	}
 }
 
+// The increment ends while its first base is written: a full sync replaces the data set again, or the
+// AOF is turned off. The files must stay loadable.
+func TestIncrementEndsBeforeItsBase(t *testing.T) {
+	for name, end := range map[string]func(n *node){
+		"replaced": func(n *node) { n.s.log.Reset(7); n.awaitState(Broken) },
+		"closed":   func(n *node) { must(t, n.a.Close()) },
+	} {
+		fsys := disktest.New("/data")
+		n := newNode(t, fsys)
+		n.s.set("0/a=1")
+		n.during = func() { end(n) }
+		if err := n.a.Rewrite(context.Background(), true); err == nil {
+			t.Errorf("%s: the rewrite has succeeded", name)
+		}
+		must(t, n.a.Close())
+		must(t, fsys.SyncDir(n.a.dir()))
+		if found, err := load(t, fsys.Crash(0), true); err != nil || found.s.data["0/a"] != "1" || !found.put("0/b=1") {
+			t.Errorf("%s: found %v: %v", name, found.s.data, err)
+		} else {
+			must(t, found.a.Close())
+		}
+	}
+}
+
 // TestOff: a base without increments can be written while the AOF is off, and the AOF can
 // be turned on and off at run time.
 func TestOff(t *testing.T) {

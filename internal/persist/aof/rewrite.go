@@ -75,7 +75,7 @@ func (a *AOF) addIncr(offset int64, identity string) (*appendFile, error) {
 // Rewrite writes the data set as a new base and deletes the files that it replaces. If the
 // AOF is on, effects after the snapshot point go to a new increment. Otherwise, enable says
 // whether the AOF is on afterwards. Rewrite returns when everything is done; only one can
-// run. After an error the files are the same as before.
+// run. After an error the files hold the data from before, or at least those of the snapshot.
 func (a *AOF) Rewrite(ctx context.Context, enable bool) (err error) {
 	if a.rewriting.Swap(true) {
 		return ErrBusy
@@ -257,15 +257,16 @@ func (a *AOF) rewriteAndStart(ctx context.Context) error {
 	}
 	defer snap.Close()
 	go w.run()
-	if err = a.replaceBase(snap, &f); err == nil {
-		err = a.confirm(w)
+	if err := a.replaceBase(snap, &f); err != nil {
+		a.abandon(w)
+		if !errors.Is(err, errManifest) {
+			err = errors.Join(err, a.o.FS.Remove(a.path(f.Name)))
+		}
+		return err
 	}
-	if err == nil {
-		return nil
-	}
-	a.abandon(w)
-	if !errors.Is(err, errManifest) {
-		err = errors.Join(err, a.o.FS.Remove(a.path(f.Name)))
+	// The manifest names the increment now, so the file stays even if its writer has ended.
+	if err = a.confirm(w); err != nil {
+		a.abandon(w)
 	}
 	return err
 }
