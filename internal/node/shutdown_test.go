@@ -123,10 +123,13 @@ func TestShutdownWaitsForReplicas(t *testing.T) {
 // says, and not with NOW.
 func TestShutdownTimeout(t *testing.T) {
 	p, _ := lagging(t, "--shutdown-timeout", "1")
-	began := time.Now()
+	began, offset := time.Now(), p.n.effects.Offset()
 	p.signals <- syscall.SIGTERM
 	if err := p.ended(); err != nil || time.Since(began) < time.Second {
 		t.Errorf("ended after %v: %v", time.Since(began), err)
+	}
+	if grown := p.n.effects.Offset() - offset; grown >= 2*37 {
+		t.Errorf("the stream has grown by %d bytes: more than one REPLCONF GETACK of 37, and pings", grown)
 	}
 	p, _ = lagging(t)
 	p.is("OK", "CONFIG", "SET", "shutdown-timeout", "0")

@@ -11,19 +11,15 @@ import (
 	"github.com/redwingdb/redwing/internal/clock"
 )
 
-const (
-	// lookEvery is how often the offsets of the replicas are checked during a wait.
-	lookEvery = 5 * time.Millisecond
-	// askEvery is after how many checks the replicas are asked for their offsets.
-	askEvery = 10
-)
+// lookEvery is how often the offsets of the replicas are checked during a wait.
+const lookEvery = 5 * time.Millisecond
 
 // run is the state of Run, which only its goroutine uses.
 type run struct {
 	machine
 	s        *Shutdown
 	offset   int64 // replicas must have everything before it
-	looks    int   // checks of the replicas
+	asked    bool  // the replicas were asked for their offsets
 	stuck    bool  // the wait for a script has been logged
 	requests []request
 	aborts   []chan bool
@@ -103,7 +99,7 @@ func (r *run) start(mode Mode) {
 	}
 	r.s.setBegun(true)
 	o.Logger.Info("shutting down")
-	r.offset, r.looks, r.stuck = o.Node.Offset(), 0, false
+	r.offset, r.asked, r.stuck = o.Node.Offset(), false, false
 	drained := make(chan struct{})
 	r.s.draining = drained
 	go func() { // Run waits for it, or the process exits
@@ -189,12 +185,12 @@ func (r *run) look() {
 		go func() { r.done <- s.leave(r.ctx, mode) }() // Run waits for it
 		return
 	}
-	if r.looks == 0 {
+	if !r.asked {
 		log.Info("waiting for replicas before exit", zap.Int("replicas", len(lagging)))
 		s.until.Store(r.until)
-	}
-	if r.looks%askEvery == 0 {
+		// Only once: the request is a part of the stream, and a successor that lacks a later one would
+		// seem to have lost writes.
 		node.AskReplicas()
+		r.asked = true
 	}
-	r.looks++
 }
