@@ -42,9 +42,9 @@ test-long: redis build ## run the tests with all their seeds and rounds
 	$(GO) test -timeout 60m -count=1 -p 1 $(WHOLE)
 
 MINUTES   ?= 10
-nemesis: ## play random faults against real nodes: SEED= MINUTES= ROUNDS= MODE=async|sync PERSISTENCE=rdb|everysec|always BIN=folder
+nemesis: ## play random faults against real nodes: SEED= MINUTES= ROUNDS= MODE=async|sync PERSISTENCE=rdb|everysec|always BIN=folder MUTANT=name
 	$(GO) test -count=1 -timeout 0 -v -run TestNemesis ./test/nemesis -nemesis.seed=$(or $(SEED),0) -nemesis.minutes=$(MINUTES) \
-	  -nemesis.rounds=$(or $(ROUNDS),0) -nemesis.mode=$(MODE) -nemesis.persistence=$(PERSISTENCE) -nemesis.bin=$(abspath $(BIN))
+	  -nemesis.rounds=$(or $(ROUNDS),0) -nemesis.mode=$(MODE) -nemesis.persistence=$(PERSISTENCE) -nemesis.bin=$(abspath $(BIN)) -nemesis.mutant=$(MUTANT)
 
 ARM64     ?= $(UNITS)
 test-arm64: redis qemu ## run the unit tests for arm64 under qemu-user, ARM64=./internal/lua/...

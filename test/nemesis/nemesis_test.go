@@ -20,6 +20,7 @@ var (
 	onlyFiles  = flag.String("nemesis.persistence", "", "rdb, everysec or always: skip the seeds of the others")
 	reportAll  = flag.Bool("nemesis.report", false, "also print the reports of rounds that pass")
 	otherBuild = flag.String("nemesis.bin", "", "folder with the redwing and clusterctl to test (default: build them)")
+	mutant     = flag.String("nemesis.mutant", "", "build them without one safeguard (mutants_test.go), and end at the first violation")
 )
 
 // bin holds the binaries under test.
@@ -31,7 +32,24 @@ func TestMain(m *testing.M) {
 		bin = *otherBuild
 		os.Exit(m.Run())
 	}
-	os.Exit(realnode.Main(m, &bin, raced))
+	os.Exit(buildAndRun(m))
+}
+
+func buildAndRun(m *testing.M) int {
+	if *mutant == "" {
+		return realnode.Main(m, &bin, raced)
+	}
+	dir, err := os.MkdirTemp("", "redwing-mutant")
+	defer os.RemoveAll(dir)
+	var overlay string
+	if err == nil {
+		overlay, err = writeOverlay(*mutant, dir)
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
+	return realnode.Main(m, &bin, raced, "-overlay", overlay)
 }
 
 // totals are the figures of a run.
@@ -54,7 +72,9 @@ func TestNemesis(t *testing.T) {
 	}
 	var sum totals
 	deadline := time.Now().Add(length)
-	more := func() bool { return time.Now().Before(deadline) && (*maxRounds == 0 || sum.rounds < *maxRounds) }
+	more := func() bool {
+		return time.Now().Before(deadline) && (*maxRounds == 0 || sum.rounds < *maxRounds) && (*mutant == "" || !t.Failed())
+	}
 	for skipped := 0; more(); seed++ {
 		s := settingsOf(seed)
 		if !wanted(s) {

@@ -20,8 +20,9 @@ import (
 
 // Main builds redwing and clusterctl into a folder, stores its path in bin, runs the tests
 // of a package and removes the folder. raced builds them with the race detector and checked
-// arenas. It must be called two levels below the module's root, and returns the exit code.
-func Main(m *testing.M, bin *string, raced bool) int {
+// arenas, and buildFlags go to go build. It must be called two levels below the module's root, and
+// returns the exit code.
+func Main(m *testing.M, bin *string, raced bool, buildFlags ...string) int {
 	dir, err := os.MkdirTemp("", "redwing-bin")
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -29,7 +30,7 @@ func Main(m *testing.M, bin *string, raced bool) int {
 	}
 	defer os.RemoveAll(dir)
 	*bin = dir
-	args := []string{"build", "-ldflags=-s -w"}
+	args := append([]string{"build", "-ldflags=-s -w"}, buildFlags...)
 	if raced {
 		args = append(args, "-race", "-tags", "arenacheck")
 	}
