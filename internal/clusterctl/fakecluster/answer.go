@@ -229,7 +229,8 @@ func (w *World) clusterInfoLocked(n *Node) string {
 	if n.slots.Empty() && len(w.membersLocked(n)) == 1 { // a new node
 		return "cluster_state:fail\r\ncluster_current_epoch:0\r\nredwing_cluster_id:\r\nredwing_quorum:0\r\n"
 	}
-	return "cluster_state:" + state + "\r\ncluster_current_epoch:7\r\nredwing_pinned_voter_ids:" + w.mu.pinned + "\r\n" + w.mu.losses
+	return "cluster_state:" + state + "\r\ncluster_current_epoch:7\r\nredwing_protocol_version:2\r\nredwing_protocol_version_max:2\r\n" +
+		"redwing_pinned_voter_ids:" + w.mu.pinned + "\r\n" + w.mu.losses
 }
 
 func (w *World) nodesLocked(n *Node) string {
