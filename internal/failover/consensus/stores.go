@@ -92,33 +92,37 @@ var errStalled = errors.New("store: deadline exceeded")
 // do runs f. A missing entry is an answer, not a failure.
 func (g *guard) do(f func() error) error { return g.doWithin(g.deadline, f) }
 
+// deadlineTicks is in how many ticks a deadline is counted. A ticker drops the ticks that it misses, so a
+// pause of the whole process (SIGSTOP, a migrated virtual machine) is not taken for a stalled disk.
+const deadlineTicks = 10
+
 func (g *guard) doWithin(deadline time.Duration, f func() error) error {
 	if g.failed.Load() {
 		return ErrPoisoned
 	}
-	t := time.NewTimer(deadline)
+	t := time.NewTicker(deadline / deadlineTicks)
 	defer t.Stop()
 	a := access{f: f, done: make(chan error, 1)}
-	select {
-	case g.work <- a:
-	case <-g.quit:
-		return ErrPoisoned
-	case <-g.poisoned:
-		return ErrPoisoned
-	case <-t.C:
-		g.poison(errStalled)
-		return ErrPoisoned
-	}
-	select {
-	case err := <-a.done:
-		if err != nil && !errors.Is(err, raft.ErrLogNotFound) {
-			g.poison(err)
+	work, quit, poisoned := g.work, g.quit, g.poisoned
+	for ticks := 0; ticks < deadlineTicks; {
+		select {
+		case work <- a:
+			work, quit, poisoned = nil, nil, nil // only the outcome or the deadline ends an access that has begun
+		case <-quit:
+			return ErrPoisoned
+		case <-poisoned:
+			return ErrPoisoned
+		case err := <-a.done:
+			if err != nil && !errors.Is(err, raft.ErrLogNotFound) {
+				g.poison(err)
+			}
+			return err
+		case <-t.C:
+			ticks++
 		}
-		return err
-	case <-t.C:
-		g.poison(errStalled)
-		return ErrPoisoned
 	}
+	g.poison(errStalled)
+	return ErrPoisoned
 }
 
 // park blocks a writer of a poisoned stable store until stop, and then ends its goroutine.

@@ -3,6 +3,7 @@ package consensus
 import (
 	"errors"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"sync/atomic"
@@ -147,6 +148,25 @@ func TestDeadlinePoisons(t *testing.T) {
 	close(release)
 	g.stop()
 	<-g.idle
+}
+
+// A process that is stopped during an access, for longer than the deadline, keeps its stores. The test
+// runs itself as that process.
+func TestPauseIsNoStall(t *testing.T) {
+	if os.Getenv("REDWING_TEST_PAUSE") == "" {
+		t.Parallel()
+		child := exec.Command(os.Args[0], "-test.run=^TestPauseIsNoStall$")
+		child.Env = append(os.Environ(), "REDWING_TEST_PAUSE=1")
+		if out, err := child.CombinedOutput(); err != nil {
+			t.Errorf("%v: %s", err, out)
+		}
+		return
+	}
+	g := newGuard(4 * time.Second)
+	defer g.stop()
+	if err := g.do(exec.Command("sh", "-c", "kill -STOP $PPID; sleep 4; kill -CONT $PPID; sleep 0.1").Run); err != nil {
+		t.Error(err)
+	}
 }
 
 // TestLostLog: a voter whose log was damaged and looks empty does not vote any more.
