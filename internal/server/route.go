@@ -21,6 +21,8 @@ type KeySlot struct {
 type Access struct {
 	ReadOnly bool // READONLY: reads may be served by a replica
 	Asking   bool // ASKING: an importing slot may be used
+	// Applied is the replication offset of this replica. It is set only with ReadOnly.
+	Applied int64
 }
 
 // Lease tells until when this node may serve a shard at a term (clock.Mono).
@@ -102,7 +104,7 @@ func Route(at *localView, flags command.Flags, keys []KeySlot, access Access, le
 		switch asking := access.Asking || flags&command.Asking != 0; {
 		case mine == owner && channel && flags&command.Write == 0:
 			return Verdict{Slot: slot, Shard: owner}
-		case mine == owner && reads:
+		case mine == owner && reads && !v.MayLackMovedKeys(owner, slot, access.Applied):
 			return routeMigrating(v, owner, keys, present)
 		case asking && (primary || reads) && mine.OpenSlotAt(slot) != nil && mine != owner:
 			if primary && lease.Until(mine.ID, mine.Term) <= lease.Now {

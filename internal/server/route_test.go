@@ -19,11 +19,12 @@ func twoShardView() *topology.View {
 			{ID: nodeC, Shard: shdA, Addr: topology.Addr{Host: "::3", Port: 7003}},
 		},
 		Shards: []topology.Shard{
-			{ID: shdA, Term: 3, Primary: nodeA, Replicas: []topology.NodeID{nodeC}, Slots: slots.SetOf(slots.Range{From: 0, To: 99}),
+			{ID: shdA, Term: 3, Watermark: topology.Watermark{Term: 3, Offset: 500}, Primary: nodeA, Replicas: []topology.NodeID{nodeC}, Slots: slots.SetOf(slots.Range{From: 0, To: 99}),
 				Open: []topology.OpenSlot{{Slot: 10, State: topology.Migrating, Peer: nodeB}, {Slot: 20, State: topology.Migrating, Peer: topology.NodeID(strings.Repeat("d", 40))}}},
 			{ID: shdB, Term: 4, Primary: nodeB, Slots: slots.SetOf(slots.Range{From: 100, To: 199}),
 				Open: []topology.OpenSlot{{Slot: 10, State: topology.Importing, Peer: nodeA}}},
 		},
+		Moves: []topology.Move{{Job: "j", State: topology.MoveCommitted, Source: shdB, Target: shdA, Slots: slots.SetOf(slots.Range{From: 90, To: 99})}},
 	}
 	return v.Seal()
 }
@@ -62,6 +63,8 @@ func TestRoute(t *testing.T) {
 		{"elsewhere, asking, not importing", nodeA, read, keys(100), Access{Asking: true}, false, "", Moved, nodeB},
 		{"replica", nodeC, read, keys(1), Access{}, true, "", Moved, nodeA},
 		{"replica, readonly read", nodeC, read, keys(1), Access{ReadOnly: true}, true, "", Serve, ""},
+		{"replica, readonly, lags behind a move", nodeC, read, keys(90), Access{ReadOnly: true, Applied: 499}, true, "", Moved, nodeA},
+		{"replica, readonly, has the move", nodeC, read, keys(90), Access{ReadOnly: true, Applied: 500}, true, "", Serve, ""},
 		{"replica, readonly write", nodeC, write, keys(1), Access{ReadOnly: true}, true, "", Moved, nodeA},
 		{"replica, readonly, EXEC that writes", nodeC, command.RunsQueue | write, keys(1), Access{ReadOnly: true}, true, "", Moved, nodeA},
 		{"replica, readonly, other shard", nodeC, read, keys(100), Access{ReadOnly: true}, true, "", Moved, nodeB},

@@ -227,7 +227,11 @@ func (srv *Server) shardChannel(flags command.Flags) bool {
 }
 
 func (s *Session) access() Access {
-	return Access{ReadOnly: s.client.readOnly && s.srv.mayServeAsReplica(), Asking: s.client.asking}
+	a := Access{ReadOnly: s.client.readOnly && s.srv.mayServeAsReplica(), Asking: s.client.asking}
+	if a.ReadOnly && s.srv.o.Log != nil {
+		a.Applied = s.srv.o.Log.Offset()
+	}
+	return a
 }
 
 // mayServeAsReplica reports whether reads may be served where the View names this node a replica. A former

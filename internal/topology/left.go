@@ -40,6 +40,21 @@ func (v *View) MovedAway(s *Shard) (left slots.Set) {
 	return left
 }
 
+// MayLackMovedKeys reports whether a replica of s that has applied the stream up to offset may lack the keys
+// that an atomic move has brought for slot. The View overtakes the stream of a replica that the move did not
+// wait for. From the Watermark on, the replica has the stage of the move, which holds its readers.
+func (v *View) MayLackMovedKeys(s *Shard, slot slots.Slot, offset int64) bool {
+	if offset >= s.Watermark.Offset {
+		return false
+	}
+	for i := range v.Moves {
+		if m := &v.Moves[i]; m.State == MoveCommitted && m.Target == s.ID && m.Slots.Has(slot) {
+			return true
+		}
+	}
+	return false
+}
+
 // markLeft records that the slots of set have left s with their keys.
 func (b *builder) markLeft(s *Shard, set *slots.Set) {
 	if !b.AtLeast(Version2) {
