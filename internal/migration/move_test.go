@@ -481,7 +481,6 @@ func TestSourceDiesBetweenCommitAndLeave(t *testing.T) {
 // reads must wait: they would find no keys.
 func TestStreamOvertakesTheView(t *testing.T) {
 	c, a1, a2, b1, _ := newCluster(t)
-	c.raiseVersion()
 	stuck := make(chan struct{})
 	deliver := sync.OnceFunc(func() { close(stuck) })
 	defer deliver()
@@ -490,6 +489,7 @@ func TestStreamOvertakesTheView(t *testing.T) {
 			<-stuck
 		}
 	}
+	c.raiseVersion()
 	load(t, a1, 300)
 	eventually(t, "the replica has the keys", func() bool { return a1.acks.Load() == a1.elog.Offset() })
 	all := slots.All()
